@@ -14,11 +14,14 @@ import java.util.function.Supplier;
  * once. After a crash there is what was at the end of some transaction; the log brings the rest again.
  */
 final class State {
-    /** Changes that are gathered before they are taken to the engine. */
-    private static final long GATHERED_BYTES = 2 << 20;
+    /** If the engine is so slow that this much more has gathered than should, the loop waits. */
+    private static final long BACKLOG_BYTES = 6 << 20;
 
-    /** If the engine is so slow that this much has gathered, the loop waits. */
-    private static final long MOST_BYTES = 4 * GATHERED_BYTES;
+    /** Changes that come in masses wait for so many calls of {@link #maintain} at most. */
+    private static final int MOST_RESTS = 4;
+
+    /** Fewer changes than this part of what may gather are no masses. */
+    private static final int FEW_PART = 16;
 
     private final Engine engine;
     private final Executor worker;
@@ -32,17 +35,15 @@ final class State {
     private Supplier<Runnable> checkpoint = () -> () -> {};
     private Work<Integer> writing;
     private Runnable written;
+    private int rests;
     private Work<Integer> maintaining;
 
-    /**
-     * @param worker the second thread; null: what is committed is in the engine at once
-     * @param lengthBytes memory for the lengths of rows
-     */
-    State(Engine engine, Executor worker, long lengthBytes) {
-        this.lengths = new Lengths(lengthBytes);
+    /** @param worker the second thread; null: what is committed is in the engine at once */
+    State(Engine engine, Executor worker, StorageConfig config) {
+        this.lengths = new Lengths(config.lengthBytes());
         this.engine = engine;
         this.worker = worker == null ? Runnable::run : worker;
-        this.gatheredBytes = worker == null ? 0 : GATHERED_BYTES;
+        this.gatheredBytes = worker == null ? 0 : config.gatheredBytes();
     }
 
     /**
@@ -156,7 +157,8 @@ final class State {
     void commit() {
         takeNote(false);
         if (active.bytes() > gatheredBytes) {
-            takeNote(active.bytes() + frozen.stream().mapToLong(Memtable::bytes).sum() > MOST_BYTES);
+            long bytes = active.bytes() + frozen.stream().mapToLong(Memtable::bytes).sum();
+            takeNote(bytes > gatheredBytes + BACKLOG_BYTES);
             write();
         }
     }
@@ -172,7 +174,9 @@ final class State {
     /** Housekeeping: what has gathered leaves memory, too, when little is written. */
     void maintain() {
         takeNote(false);
-        write();
+        if (active.bytes() <= gatheredBytes / FEW_PART || ++rests >= MOST_RESTS) {
+            write();
+        }
         engine.refresh(); // An idle node would keep what the cleaner is done with.
         if (maintaining == null || maintaining.isDone()) {
             if (maintaining != null) {
@@ -203,6 +207,7 @@ final class State {
             return;
         }
         List<Memtable> changes = new ArrayList<>(frozen);
+        rests = 0;
         written = checkpoint.get();
         writing = new Work<>(() -> {
             for (int i = changes.size() - 1; i >= 0; i--) {

@@ -66,7 +66,7 @@ public final class Storage implements Store {
         this.worker = disk.worker();
         this.witness = disk.witness();
         this.opened = opened;
-        this.state = new State(engine, worker, config.lengthBytes());
+        this.state = new State(engine, worker, config);
         this.facts = new Facts(this, witness);
         this.garbage = new Garbage(state);
     }

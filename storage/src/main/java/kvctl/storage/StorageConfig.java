@@ -25,6 +25,11 @@ public record StorageConfig(
         }
     }
 
+    /** Changes that gather before they are taken to the engine: it writes a part of its tree anew each time, however few they are. */
+    long gatheredBytes() {
+        return Math.max(2 << 20, Math.min(8 << 20, cacheBytes / 4));
+    }
+
     /** Memory for the lengths of rows, which save many looks into the pages. */
     long lengthBytes() {
         return cacheBytes / 6;
