@@ -1,9 +1,10 @@
 package kvctl.node.topology;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.dataformat.yaml.YAMLFactory;
 import com.fasterxml.jackson.dataformat.yaml.YAMLGenerator;
+import java.io.IOException;
+import java.io.StringWriter;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -14,11 +15,11 @@ import kvctl.node.topology.Topology.Settings;
 
 /** Writes a topology as YAML, every value spelled out; settings that are those of the first node only once. */
 final class TopologyWriter {
-    private static final ObjectMapper YAML = new ObjectMapper(YAMLFactory.builder()
+    private static final YAMLFactory YAML = YAMLFactory.builder()
             .disable(YAMLGenerator.Feature.WRITE_DOC_START_MARKER)
             .enable(YAMLGenerator.Feature.MINIMIZE_QUOTES)
             .enable(YAMLGenerator.Feature.ALWAYS_QUOTE_NUMBERS_AS_STRINGS)
-            .build());
+            .build();
 
     private TopologyWriter() {}
 
@@ -52,10 +53,32 @@ final class TopologyWriter {
         top.put("groups", groups);
         top.put("node", settings(common));
         service(top, topology.service());
-        try {
-            return YAML.writeValueAsString(top);
-        } catch (JsonProcessingException e) {
+        StringWriter text = new StringWriter();
+        try (JsonGenerator out = YAML.createGenerator(text)) {
+            write(out, top);
+        } catch (IOException e) {
             throw new IllegalStateException("a map of texts and numbers is always YAML", e);
+        }
+        return text.toString();
+    }
+
+    /** Without an ObjectMapper, which takes a third of {@code cluster up} to load. */
+    private static void write(JsonGenerator out, Object value) throws IOException {
+        if (value instanceof Map<?, ?> map) {
+            out.writeStartObject();
+            for (Map.Entry<?, ?> field : map.entrySet()) {
+                out.writeFieldName(field.getKey().toString());
+                write(out, field.getValue());
+            }
+            out.writeEndObject();
+        } else if (value instanceof List<?> list) {
+            out.writeStartArray();
+            for (Object item : list) {
+                write(out, item);
+            }
+            out.writeEndArray();
+        } else {
+            out.writeObject(value);
         }
     }
 
