@@ -207,6 +207,10 @@
             <parameters>true</parameters>
             <!-- .checks.xml has the linters. -->
             <proc>none</proc>
+            <compilerArgs>
+              <!-- Joining strings by invokedynamic costs a one-shot command a fifth of its time, and a node a part of its start. -->
+              <arg>-XDstringConcat=inline</arg>
+            </compilerArgs>
           </configuration>
         </plugin>
         <plugin>

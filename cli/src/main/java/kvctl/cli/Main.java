@@ -2,6 +2,7 @@ package kvctl.cli;
 
 import java.util.concurrent.Callable;
 import kvctl.cli.data.Get;
+import kvctl.cli.nodes.NodeRunCommand;
 import kvctl.cli.print.Console;
 import kvctl.cli.print.Tty;
 import kvctl.cli.shell.Settings;
@@ -39,11 +40,12 @@ public final class Main {
                 if (console.isProcess()) {
                     Runtime.getRuntime().addShutdownHook(new Exit(shell));
                 }
-                Callable<Integer> plain = plain(shell, args);
+                boolean isNode = args.length > 2 && args[0].equals("node") && args[1].equals("run");
+                Callable<Integer> plain = isNode ? NodeRunCommand.plain(shell, args) : plain(shell, args);
                 if (plain == null) {
                     return new Commands(shell).runArguments(args);
                 }
-                shell.base(settings.forData());
+                shell.base(isNode ? settings : settings.forData());
                 nameSelector();
                 return run(shell, plain);
             }

@@ -45,8 +45,8 @@ import kvctl.text.UserException;
 public final class LocalCluster implements AutoCloseable {
     private static final String PREFIX = "kvctl-test-";
     private static final String NAME = "test";
-    /** Nodes of a test are gone before the second compiler's work is worth half of their processor. */
-    private static final String ONE_COMPILER = "-XX:TieredStopAtLevel=1";
+    /** Nodes of a test are gone before much compiling pays off. */
+    private static final List<String> SHORT_LIVED = List.of("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=10");
 
     private static final int TRIES = 3;
     private static final long START_MS = 120_000;
@@ -71,7 +71,7 @@ public final class LocalCluster implements AutoCloseable {
         Recorded.write(dir, topology);
         dir.makeToken();
         dir.write(Recorded.endpoints(topology, System.currentTimeMillis()));
-        dir.write(new Launch(Optional.of(ProcessRef.self()), List.of(ONE_COMPILER), false));
+        dir.write(new Launch(Optional.of(ProcessRef.self()), SHORT_LIVED, false));
         try {
             boot(topology.nodes());
         } catch (IOException | RuntimeException e) {

@@ -344,7 +344,7 @@ final class UpCommand implements Callable<Integer> {
                                 .map(Topology.Group::name)
                                 .toList(),
                         plan.dir().dataDir(node.name()).toString(),
-                        shellWords(launcher.command(node)));
+                        shellWords(launcher.command(plan.topology(), node)));
             }
             rows.after("cluster", plan.dir().name());
         }

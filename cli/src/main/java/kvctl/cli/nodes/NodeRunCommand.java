@@ -24,7 +24,7 @@ import picocli.CommandLine.Option;
             "  Let other machines reach it; the topology names certificates and tokens:",
             "    kvctl node run --topology t.yaml --node n1 --data data --listen 0.0.0.0"
         })
-final class NodeRunCommand implements Callable<Integer> {
+public final class NodeRunCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Option(names = "--topology", paramLabel = "FILE", description = "The topology file (YAML).")
@@ -74,6 +74,31 @@ final class NodeRunCommand implements Callable<Integer> {
 
     NodeRunCommand(Shell shell) {
         this.shell = shell;
+    }
+
+    /**
+     * The short way for the words that {@code cluster up} starts a node with: the parser would take a tenth of the start.
+     *
+     * @param words all of the command line
+     * @return null if the parser has to look at them
+     */
+    public static Callable<Integer> plain(Shell shell, String[] words) {
+        NodeRunCommand run = new NodeRunCommand(shell);
+        for (int i = 2; i < words.length; i += 2) {
+            String value = i + 1 < words.length && words[i + 1].matches("[\\w/][ -~]*") ? words[i + 1] : null;
+            switch (value == null ? "" : words[i]) {
+                case "--topology" -> run.topology = value;
+                case "--node" -> run.node = value;
+                case "--data" -> run.data = value;
+                case "--log" -> run.log = Path.of(value);
+                case "--tokens" -> run.tokens = value;
+                case "--launcher" -> run.launcher = value;
+                default -> {
+                    return null;
+                }
+            }
+        }
+        return run;
     }
 
     @Override

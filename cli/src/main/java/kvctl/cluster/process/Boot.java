@@ -90,7 +90,7 @@ public final class Boot {
             LogTail out = new LogTail(NodeLauncher.outFile(dir, node.name()));
             out.skipToEnd();
             outs.put(node, out);
-            Process process = launcher.start(node);
+            Process process = launcher.start(topology, node);
             processes.put(node, process);
             progress.say(node.name(), "started, pid " + process.pid());
         }

@@ -36,6 +36,12 @@ public final class NodeLauncher {
     private static final String HEAP = "-Xm[nsx].*|-XX:\\w*HeapSize=.*";
     private static final String COLLECTOR = "-XX:[+-]Use\\w*GC|-XX:\\+AggressiveHeap";
 
+    /** With no more processors than these, the second compiler and its counting take theirs from the nodes. */
+    private static final int FEW_PROCESSORS = 4;
+
+    /** Most of what a start runs a few hundred times is never run again, and not worth compiling. */
+    private static final List<String> ONE_COMPILER = List.of("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=2");
+
     private final ClusterDir dir;
     private final Launch launch;
     private final Map<String, String> env;
@@ -48,10 +54,17 @@ public final class NodeLauncher {
     }
 
     /** The words of the node's command, without the shield. */
-    public List<String> command(Topology.Node node) {
+    public List<String> command(Topology topology, Topology.Node node) {
         List<String> words = new ArrayList<>();
         words.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         words.addAll(node.settings().jvmFlags());
+        // Only the second compiler uses the processor's instructions for ciphers.
+        if (Runtime.getRuntime().availableProcessors() <= FEW_PROCESSORS && topology.service().tls().isEmpty()) {
+            words.addAll(ONE_COMPILER);
+        }
+        if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(HEAP))) {
+            words.removeIf(word -> word.startsWith("-Xms")); // It may be more than the user's heap has.
+        }
         new StartArchive(env, jar()).nodeFlag().ifPresent(words::add);
         if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(COLLECTOR))) {
             words.removeIf(word -> word.matches(COLLECTOR)); // Java takes no two.
@@ -74,7 +87,7 @@ public final class NodeLauncher {
     }
 
     /** Starts the node and records its process. */
-    public Process start(Topology.Node node) throws IOException {
+    public Process start(Topology topology, Topology.Node node) throws IOException {
         Path out = outFile(dir, node.name());
         ClusterDir.createDirectories(out.getParent());
         ClusterDir.createDirectories(dir.dataDir(node.name()));
@@ -83,7 +96,7 @@ public final class NodeLauncher {
         }
         List<String> words =
                 new ArrayList<>(List.of("/bin/sh", "-c", launch.launcher().isPresent() ? SHIELD : SESSION, "sh"));
-        words.addAll(command(node));
+        words.addAll(command(topology, node));
         ProcessBuilder builder = new ProcessBuilder(words);
         cleanse(builder.environment());
         Process process = builder.directory(out.getParent().toFile())

@@ -160,7 +160,8 @@ public final class StartArchive {
             say(port, "get a\r\nquit\r\n");
             List<Endpoints.Node> nodes = List.of(new Endpoints.Node(1, "n1", Topology.DEFAULT_HOST, port));
             ClusterDir.of(home(temp), "setup").write(new Endpoints("", 1, 0, "", "", nodes));
-            listCommand(temp, commandList, "-e", "put a 1", "-e", "get a");
+            String up = "cluster up -f " + file.getFileName() + " --name plan --dry-run";
+            listCommand(temp, commandList, "--keep-going", "-e", "put a 1", "-e", "get a", "-e", "status", "-e", up);
             Set<String> classes = new LinkedHashSet<>();
             for (String line : PLAIN) {
                 listCommand(temp, dataList, line.split(" "));

@@ -47,8 +47,8 @@ final class Kvctl {
 
     static final Path JAR = Path.of(System.getProperty("kvctl.jar"));
 
-    /** Half of what a node of a short test does is to compile, and most of that is the second compiler's. */
-    static final String QUICK_NODES = "--jvm-arg=-XX:TieredStopAtLevel=1";
+    /** A third of what a node of a short test does would be to compile code that it hardly runs again. */
+    static final String QUICK_NODES = "--jvm-arg=-XX:CompileThresholdScaling=10";
 
     private final Path home;
     private final Path jar;
@@ -225,6 +225,7 @@ final class Kvctl {
         List<String> words = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-XX:TieredStopAtLevel=1",
+                "-XX:CompileThresholdScaling=5", // As the launcher script has it.
                 "-XX:+UseSerialGC",
                 "-XX:-UsePerfData"));
         Path archive = new StartArchive(Map.of("XDG_CACHE_HOME", cache.toString()), jar).command();

@@ -170,11 +170,14 @@ public record Topology(
          */
         public List<String> jvmFlags() {
             return List.of(
-                    "-Xms16m",
+                    "-Xms" + Math.min(heapBytes, 96L << 20), // A heap that grows is collected as a whole each time.
                     "-Xmx" + heapBytes,
                     "-XX:MaxDirectMemorySize=" + Math.max(64L << 20, heapBytes / 2),
                     "-Xss512k",
                     "-XX:+UseSerialGC",
+                    // Entries and rows that outlive one collection stay for seconds; they are copied once.
+                    "-XX:MaxTenuringThreshold=0",
+                    "-XX:SurvivorRatio=64",
                     // The second compiler waits for what is really hot: in the first minute it would take half the
                     // processor.
                     "-XX:Tier4InvocationThreshold=200000",
