@@ -179,7 +179,7 @@ public final class FakeNode implements AutoCloseable {
 
     private Frame answer(Frame frame) {
         if (frame instanceof Hello) {
-            return new HelloReply.Accepted(Hello.VERSION, "fake", 1, "solo", 1, map());
+            return new HelloReply.Accepted(Hello.SHOWS_ENTRIES - 1, "fake", 1, "solo", 1, map());
         }
         Frame.Ask ask = (Frame.Ask) frame;
         Response response = answer(ask.request());

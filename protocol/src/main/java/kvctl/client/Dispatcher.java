@@ -126,6 +126,11 @@ final class Dispatcher implements Nodes.Events {
         if (call.request == null) {
             call.word(nodes.seen(call.shardId));
         }
+        if (call.request.leastVersion() > node.version) {
+            String older = node.name + " runs an older release of kvctl, which can't do this.";
+            finish(call, null, Failures.of(call, KvException.Code.CONFLICT, older));
+            return;
+        }
         Call.Attempt attempt = nodes.send(node, call, Math.max(0, call.deadlineMs - nowMs));
         if (attempt == null) {
             call.lastRefusal = "too many requests are waiting for " + node.name;
@@ -431,16 +436,7 @@ final class Dispatcher implements Nodes.Events {
     /** Ends the calls for which every endpoint has said what no waiting will change. */
     private void giveUpIfHopeless() {
         for (Call call : List.copyOf(active)) {
-            if (call.state != Call.State.NO_MAP) {
-                continue;
-            }
-            boolean hopeless = true;
-            for (NodeLink endpoint : nodes.endpoints()) {
-                boolean no = endpoint.problemKind != null && endpoint.problemKind.isFinal()
-                        || config.giveUpWhenAllRefuse() && endpoint.problemKind == Transport.Closed.REFUSED;
-                hopeless &= no && endpoint.state == NodeLink.State.IDLE && endpoint.failedMs >= call.startedMs;
-            }
-            if (hopeless) {
+            if (call.state == Call.State.NO_MAP && nodes.areHopeless(call.startedMs)) {
                 finish(call, null, Failures.atDeadline(call, nodes, transport.nowMs()));
             }
         }

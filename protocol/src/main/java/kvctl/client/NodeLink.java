@@ -27,6 +27,9 @@ final class NodeLink {
     int nodeId;
     String name;
 
+    /** Of the protocol, as the node said when the connection was opened. */
+    int version;
+
     State state = State.IDLE;
     Transport.Link link;
 

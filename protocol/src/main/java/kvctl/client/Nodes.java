@@ -241,6 +241,17 @@ final class Nodes {
         }
     }
 
+    /** Since that time, every endpoint has said what no waiting will change. */
+    boolean areHopeless(long sinceMs) {
+        boolean hopeless = true;
+        for (NodeLink endpoint : endpoints) {
+            boolean no = endpoint.problemKind != null && endpoint.problemKind.isFinal()
+                    || config.giveUpWhenAllRefuse() && endpoint.problemKind == Transport.Closed.REFUSED;
+            hopeless &= no && endpoint.state == NodeLink.State.IDLE && endpoint.failedMs >= sinceMs;
+        }
+        return hopeless;
+    }
+
     void connect(NodeLink node, long nowMs) {
         node.state = NodeLink.State.CONNECTING;
         node.connectStartedMs = nowMs;
@@ -319,6 +330,7 @@ final class Nodes {
         node.state = NodeLink.State.OPEN;
         node.nodeId = hello.nodeId();
         node.name = hello.name();
+        node.version = hello.version();
         node.problem = null;
         node.problemKind = null;
         node.heardMs = transport.nowMs();

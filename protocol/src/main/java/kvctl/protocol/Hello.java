@@ -26,7 +26,7 @@ public record Hello(
         String token)
         implements Frame {
     /** The protocol version of this code. */
-    public static final int VERSION = 3;
+    public static final int VERSION = 4;
 
     /** From this version on the members of groups may change, and entries tell it. */
     public static final int CHANGES_MEMBERS = 2;
@@ -36,6 +36,9 @@ public record Hello(
 
     /** From this version on writes may have names that their clients chose. */
     public static final int NAMES_WRITES = 3;
+
+    /** From this version on nodes say what their entries hold, and stand for election when they are told to. */
+    public static final int SHOWS_ENTRIES = 4;
 
     /** The lowest version that is still spoken. */
     public static final int OLDEST_VERSION = 1;

@@ -47,6 +47,9 @@ public final class Limits {
     /** Most stretches of one term that a node tells of a log: the newest. */
     public static final int SIGHT_STRETCHES_MAX = 40;
 
+    /** Most entries of one log whose contents a node tells at a time: the newest. */
+    public static final int ENTRY_TEXTS_MAX = 200;
+
     private Limits() {}
 
     /** Why no cluster takes a write of these, as a sentence; null if one does. */

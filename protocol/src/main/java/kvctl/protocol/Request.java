@@ -22,6 +22,11 @@ public sealed interface Request {
         return key() == null ? 0 : key().length;
     }
 
+    /** The protocol version that a node must speak to be asked this; an older node would end the connection. */
+    default int leastVersion() {
+        return Hello.OLDEST_VERSION;
+    }
+
     /** A request that changes one key; it takes effect at most once per (shard, session, seq). */
     sealed interface Write extends Request {
         Tag tag();
@@ -283,6 +288,29 @@ public sealed interface Request {
      * @param after number of the last event that is known already; 0: none
      */
     record GetSight(long after) implements Request {}
+
+    /**
+     * Asks a node what the last entries of its logs hold.
+     *
+     * @param count of each log, at most {@value Limits#ENTRY_TEXTS_MAX}
+     */
+    record GetEntryTexts(int count) implements Request {
+        @Override
+        public int leastVersion() {
+            return Hello.SHOWS_ENTRIES;
+        }
+    }
+
+    /**
+     * Has a follower stand for election at once, even if its leader is well. The leader's lease does not end first, so only
+     * nodes that allow faults obey.
+     */
+    record Campaign(int groupId) implements Request {
+        @Override
+        public int leastVersion() {
+            return Hello.SHOWS_ENTRIES;
+        }
+    }
 
     /**
      * About faults made on purpose. Each node answers for itself, and only if it was started for it and is asked from its

@@ -20,6 +20,8 @@ final class RequestCodec {
     private static final int READ_VIEW = 32;
     private static final int RESTORE = 33;
     private static final int GET_SIGHT = 41;
+    private static final int GET_ENTRY_TEXTS = 42;
+    private static final int CAMPAIGN = 43;
     private static final int EXPLAIN = 51;
     private static final int GET_WAY = 52;
 
@@ -107,6 +109,12 @@ final class RequestCodec {
         } else if (request instanceof Request.GetSight get) {
             out.u8(GET_SIGHT);
             out.varint(get.after());
+        } else if (request instanceof Request.GetEntryTexts get) {
+            out.u8(GET_ENTRY_TEXTS);
+            out.varint(get.count());
+        } else if (request instanceof Request.Campaign campaign) {
+            out.u8(CAMPAIGN);
+            out.varint(campaign.groupId());
         } else if (request instanceof Request.GetWay get) {
             out.u8(GET_WAY);
             out.u64(get.wayId());
@@ -193,6 +201,8 @@ final class RequestCodec {
             case GET_SHARDS -> new Request.GetShards();
             case GET_VERSION -> new Request.GetVersion();
             case GET_SIGHT -> new Request.GetSight(in.varint());
+            case GET_ENTRY_TEXTS -> new Request.GetEntryTexts(in.varint(Limits.ENTRY_TEXTS_MAX));
+            case CAMPAIGN -> new Request.Campaign(in.id());
             case GET_WAY -> new Request.GetWay(in.u64());
             case EXPLAIN -> readExplain(in);
             case INJECT_FAULT -> FaultCodec.readInject(in);

@@ -82,6 +82,8 @@ public sealed interface Response {
 
     record SightReply(NodeSight sight) implements Response {}
 
+    record EntryTextsReply(List<EntryText> entries) implements Response {}
+
     record WayReply(Way way) implements Response {}
 
     /** The release that a node runs, as {@code kvctl version} says it. */

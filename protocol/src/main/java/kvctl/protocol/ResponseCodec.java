@@ -28,6 +28,7 @@ final class ResponseCodec {
     private static final int VERSION = 31;
     private static final int VIEW_PAGE = 32;
     private static final int SIGHT = 41;
+    private static final int ENTRY_TEXTS = 42;
     private static final int WAY = 52;
 
     private static final Response.Code[] CODES = Response.Code.values();
@@ -89,6 +90,9 @@ final class ResponseCodec {
         } else if (response instanceof Response.SightReply reply) {
             out.u8(SIGHT);
             SightCodec.write(out, reply.sight());
+        } else if (response instanceof Response.EntryTextsReply reply) {
+            out.u8(ENTRY_TEXTS);
+            out.list(reply.entries(), SightCodec::writeEntryText);
         } else if (response instanceof Response.WayReply reply) {
             out.u8(WAY);
             SightCodec.write(out, reply.way());
@@ -146,6 +150,7 @@ final class ResponseCodec {
             case STATUS -> new Response.StatusReply(readStatus(in));
             case VERSION -> new Response.VersionReply(in.string());
             case SIGHT -> new Response.SightReply(SightCodec.read(in));
+            case ENTRY_TEXTS -> new Response.EntryTextsReply(in.list(4, SightCodec::readEntryText));
             case WAY -> new Response.WayReply(SightCodec.readWay(in));
             case OK -> new Response.Ok();
             case RECONFIGURED ->

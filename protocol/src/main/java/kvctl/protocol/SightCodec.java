@@ -1,6 +1,6 @@
 package kvctl.protocol;
 
-/** {@link NodeSight} and {@link Way} in bytes: the records' fields in their order, lists as count and items. */
+/** {@link NodeSight}, {@link EntryText} and {@link Way} in bytes: the records' fields in their order, lists as count and items. */
 final class SightCodec {
     private SightCodec() {}
 
@@ -77,6 +77,17 @@ final class SightCodec {
     private static NodeSight.Event readEvent(BytesReader in) throws ProtocolException {
         return new NodeSight.Event(
                 in.varint(), in.varint(), in.string(), in.id(), in.varint(), in.id(), in.varint(), in.string());
+    }
+
+    static void writeEntryText(BytesWriter out, EntryText entry) {
+        out.varint(entry.groupId());
+        out.varint(entry.index());
+        out.varint(entry.term());
+        out.string(entry.text());
+    }
+
+    static EntryText readEntryText(BytesReader in) throws ProtocolException {
+        return new EntryText(in.id(), in.varint(), in.varint(), in.string());
     }
 
     static void write(BytesWriter out, Way way) {

@@ -147,6 +147,19 @@ public final class Turn {
         }
     }
 
+    /**
+     * Has a follower stand for election as if its leader had handed over to it. That leader may still trust its lease, so this is a
+     * fault like a clock that jumps (HAZARDS C6).
+     *
+     * @return false if the replica is no follower that may lead
+     */
+    public boolean campaign(int groupId, long nowMs) {
+        Raft raft = replicas.get(groupId).raft;
+        long term = raft.currentTerm();
+        raft.receive(nodeId, new Message.TimeoutNow(term, nodeId, raft.log.lastIndex()), nowMs);
+        return raft.currentTerm() > term;
+    }
+
     // --- members ---
 
     /**
@@ -290,6 +303,12 @@ public final class Turn {
     /** The last stretches of the replica's log that have one term each, the oldest first. */
     public List<RaftStatus.Stretch> stretches(int groupId, int most) {
         return replicas.get(groupId).raft.log.stretches(most);
+    }
+
+    /** The last entries of the replica's log, the oldest first. */
+    public List<Entry> lastEntries(int groupId, int most) {
+        RaftLog log = replicas.get(groupId).raft.log;
+        return log.slice(Math.max(log.firstIndex(), log.lastIndex() - most + 1), log.lastIndex(), Long.MAX_VALUE);
     }
 
     /** A copy of the replica's state. */

@@ -79,6 +79,7 @@ public final class Access {
         boolean changes = request instanceof Request.Reconfigure reconfigure && !reconfigure.planOnly()
                 || request instanceof Request.SteerMoves
                 || request instanceof Request.TransferLeadership
+                || request instanceof Request.Campaign
                 || request instanceof Request.ReadView
                 || request instanceof Request.Restore
                 || request instanceof Request.OfFaults && !(request instanceof Request.ListFaults);

@@ -4,15 +4,18 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
+import kvctl.node.commands.CommandText;
 import kvctl.node.kv.KvMachine;
 import kvctl.node.kv.ShardState;
 import kvctl.node.moves.Migrator;
+import kvctl.protocol.EntryText;
 import kvctl.protocol.Limits;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
+import kvctl.raft.Entry;
 import kvctl.raft.RaftStatus;
 import kvctl.raft.Turn;
 import kvctl.storage.DiskUsage;
@@ -98,6 +101,22 @@ final class NodeReport {
                         .map(peer -> new NodeSight.Peer(
                                 peer.nodeId(), peer.matchIndex(), peer.nextIndex(), leaders.isAlive(peer, nowMs)))
                         .toList());
+    }
+
+    /** The contents of the last entries of each log. */
+    List<EntryText> entryTexts(int count) {
+        List<EntryText> texts = new ArrayList<>();
+        for (int groupId : turn.groups()) {
+            for (Entry entry : turn.lastEntries(groupId, count)) {
+                String text = switch (entry.kind()) {
+                    case NOOP -> "no-op";
+                    case MEMBERS -> "members";
+                    case COMMAND -> groupId == ShardMap.CONTROLLER ? "map" : CommandText.of(entry.command());
+                };
+                texts.add(new EntryText(groupId, entry.index(), entry.term(), text));
+            }
+        }
+        return texts;
     }
 
     /** The others know this node by another disk, and have not let it in with the one that it has. */

@@ -88,6 +88,13 @@ final class Router {
             pending.answer(new Response.VersionReply(report.version()));
         } else if (request instanceof Request.TransferLeadership transfer) {
             pending.answer(transfer(transfer));
+        } else if (request instanceof Request.Campaign campaign) {
+            pending.answer(campaign(campaign.groupId()));
+        } else if (request instanceof Request.GetEntryTexts get) {
+            pending.answer(
+                    pending.isDoorFull()
+                            ? PendingRequest.DOOR_FULL
+                            : new Response.EntryTextsReply(report.entryTexts(get.count())));
         } else if (request instanceof Request.GetShards) {
             pending.answer(new Response.ShardsReply(report.shards()));
         } else if (request instanceof Request.OfFaults) {
@@ -405,6 +412,18 @@ final class Router {
             turn.transferLeadership(groupId, transfer.toNodeId(), nowMs);
         }
         return new Response.Ok();
+    }
+
+    private Response campaign(int groupId) {
+        if (!self.settings().faults()) {
+            return Core.obeysNoFaults(self.name());
+        } else if (!turn.groups().contains(groupId)) {
+            return notHere(groupId);
+        }
+        String message = "%s can't stand for election in %s now: only a follower that may vote can.";
+        return turn.campaign(groupId, nowMs)
+                ? new Response.Ok()
+                : refused(Code.CONFLICT, message.formatted(self.name(), leaders.name(groupId)), 0);
     }
 
     private static Refused refused(Code code, String message, int leaderId) {

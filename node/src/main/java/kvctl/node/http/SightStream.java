@@ -13,23 +13,27 @@ import io.netty.handler.codec.http.HttpVersion;
 import java.util.List;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import kvctl.client.Replicas;
 import kvctl.node.net.Doorway;
+import kvctl.protocol.EntryText;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
 
 /**
  * What this node sees, as server-sent events, until the client has gone: {@code map} when it changes, {@code faults} that are
- * in force here, and ten times a second {@code sight}. A client that reads slowly gets fewer of them.
+ * in force here, the last {@code entries} of its logs, and ten times a second {@code sight}. A client that reads slowly gets fewer of them.
  */
 final class SightStream {
     private static final long EVERY_MS = 100;
     private static final long ANSWER_MS = 1_000;
+    private static final int ENTRIES = 12;
 
     private final ChannelHandlerContext ctx;
     private final Doorway node;
     private ShardMap told;
     private List<Fault> faults = List.of();
+    private List<EntryText> entries = List.of();
     private long known;
     private boolean asks;
 
@@ -64,12 +68,20 @@ final class SightStream {
             return;
         }
         asks = true;
+        Replicas.entryTexts(node.client(), node.node().id(), ENTRIES, ANSWER_MS).thenAccept(this::tell);
         node.client().sightAsync(node.node().id(), known, ANSWER_MS).whenComplete((sight, failure) -> {
             asks = false;
             if (sight != null) {
                 tell(sight);
             }
         });
+    }
+
+    private void tell(List<EntryText> last) {
+        if (!last.equals(entries)) {
+            entries = last;
+            send("entries", entries);
+        }
     }
 
     private void tell(NodeSight sight) {
