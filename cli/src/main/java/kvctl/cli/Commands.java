@@ -127,6 +127,7 @@ public final class Commands implements Runner {
             return execute(tree, words);
         } finally {
             shell.base(base);
+            shell.apply(outer); // The outer command goes on, and may run another one.
         }
     }
 
