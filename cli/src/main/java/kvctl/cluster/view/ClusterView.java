@@ -248,7 +248,10 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
             for (int nodeId : group.nodeIds()) {
                 Node node = node(nodeId);
                 NodeStatus.Replica replica = node == null ? null : node.replica(group.groupId());
-                if (replica == null || replica.leaderId() != leader.place().nodeId()) {
+                int leaderId = leader.place().nodeId();
+                if (replica == null
+                        || replica.leaderId() != leaderId
+                        || Walls.silence(Walls.rules(inForce, false), leaderId, nodeId)) { // It will notice that soon.
                     return (node == null ? "node " + nodeId : node.place().name()) + " does not follow "
                             + leader.place().name() + " in " + group.name();
                 }

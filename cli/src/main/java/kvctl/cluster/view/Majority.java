@@ -13,7 +13,7 @@ import kvctl.protocol.Voice;
  * more strictly, by {@code kvctl.cli.nodes.Safe}: the others must have all that it has.
  *
  * @param leaderId 0: no node leads it
- * @param together members that vote and follow the leader, itself counted; without one the most that reach each other
+ * @param together members that vote, follow the leader and reach it, itself counted; without one the most that reach each other
  * @param members how many there are
  */
 public record Majority(int leaderId, int together, int members) {
@@ -30,7 +30,7 @@ public record Majority(int leaderId, int together, int members) {
         int together = leader == null
                 ? Walls.together(faults, able)
                 : (int) able.stream()
-                        .filter(id -> voices.get(id).leaderId() == leader)
+                        .filter(id -> voices.get(id).leaderId() == leader && !Walls.part(faults, leader, id))
                         .count();
         return new Majority(
                 leader == null ? 0 : leader, together, group.nodeIds().size());
