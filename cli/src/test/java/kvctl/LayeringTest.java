@@ -47,6 +47,7 @@ final class LayeringTest {
 
     /** From top to bottom. All other packages of cli are subjects: commands that belong together. */
     private static final String[] SHARED_IN_CLI = {
+        "kvctl.cli.lesson..",
         "kvctl.cli.nodes..",
         "kvctl.cli.launch..",
         "kvctl.cli.cases..",

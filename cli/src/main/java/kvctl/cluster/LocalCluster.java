@@ -46,7 +46,8 @@ public final class LocalCluster implements AutoCloseable {
     private static final String PREFIX = "kvctl-test-";
     private static final String NAME = "test";
     /** Nodes of a test are gone before much compiling pays off. */
-    private static final List<String> SHORT_LIVED = List.of("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=10");
+    private static final List<String> SHORT_LIVED =
+            List.of("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=10");
 
     private static final int TRIES = 3;
     private static final long START_MS = 120_000;

@@ -93,6 +93,10 @@ public final class RunningFaults {
                 .join();
     }
 
+    int id(String node) {
+        return id(map, node);
+    }
+
     private static int id(ShardMap map, String name) {
         return map.nodes().stream()
                 .filter(node -> node.name().equals(name))

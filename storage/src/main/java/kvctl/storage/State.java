@@ -157,7 +157,8 @@ final class State {
     void commit() {
         takeNote(false);
         if (active.bytes() > gatheredBytes) {
-            long bytes = active.bytes() + frozen.stream().mapToLong(Memtable::bytes).sum();
+            long bytes =
+                    active.bytes() + frozen.stream().mapToLong(Memtable::bytes).sum();
             takeNote(bytes > gatheredBytes + BACKLOG_BYTES);
             write();
         }

@@ -4,63 +4,59 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.BiFunction;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import kvctl.cli.options.Places;
 import kvctl.cli.shell.Shell;
 import kvctl.client.RequestId;
+import kvctl.cluster.SlowMotion;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
+import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/**
- * Who plays in a lesson: the {group} and {shard} of its key, the {leader} and the followers {one} and {two} as they were when
- * it began, an{other} group, an {id} for a write, and who leads {now}.
- */
+/** The names in a lesson, as they were when it began; the head of {@code lessons.txt} lists them. */
 final class Cast {
     static final String KEY = "lesson";
-    private static final int NEEDED = 3;
+
+    private static final int LEAST = 3;
+    private static final Pattern NAME = Pattern.compile("\\{(\\w+)}");
+    private static final List<String> NUMBERS = List.of("two", "three", "four", "five", "six", "seven");
+
+    /** Lists that are one word in a command. */
+    private static final Set<String> SIDES = Set.of("half", "rest", "minority");
 
     private final Shell shell;
-    private final Map<String, String> names = new HashMap<>();
+    private final ShardMap.Group group;
+    private final Map<String, List<String>> names = new HashMap<>();
 
-    /** @throws UserException if it would wait for ever */
-    static void check(Lesson lesson, ShardMap map) {
-        if (movesShards(lesson) && map.steering().paused()) {
-            throw new UserException(
-                    ExitCode.CONFLICT, "This lesson moves a shard, but moves are paused.", "kvctl migrate resume");
-        }
-    }
-
-    private static boolean movesShards(Lesson lesson) {
-        return lesson.toString().contains("{other}");
-    }
-
-    /** @throws UserException if there are too few nodes or groups */
-    Cast(Shell shell, Lesson lesson) {
+    /** @throws UserException if the group of the lessons' key is too small, or has no leader */
+    Cast(Shell shell) {
         this.shell = shell;
         Places places = new Places(shell);
         ShardMap map = places.map();
-        int shard = Shards.of(KEY.getBytes(java.nio.charset.StandardCharsets.US_ASCII), map.shardGroups().length);
-        ShardMap.Group group = map.group(map.shardGroups()[shard]);
-        String leader = group == null ? null : places.leader(group);
-        if (leader == null || group.nodeIds().size() != NEEDED) {
+        int shard = Shards.of(Bytes.of(KEY), map.shardGroups().length);
+        group = map.group(map.shardGroups()[shard]);
+        String leader = group == null || group.nodeIds().size() < LEAST ? null : places.leader(group);
+        if (leader == null) {
             throw new UserException(
-                    ExitCode.CONFLICT, "Lessons need a group of three nodes with a leader.", "kvctl cluster up");
+                    ExitCode.CONFLICT,
+                    "Lessons need a group of at least three nodes with a leader.",
+                    "kvctl cluster up");
         }
-        List<String> followers = new ArrayList<>();
-        for (ShardMap.Node node : map.nodes()) {
-            if (group.nodeIds().contains(node.nodeId()) && !node.name().equals(leader)) {
-                followers.add(node.name());
-            }
-        }
-        names.put("{shard}", Integer.toString(shard));
-        names.put("{group}", group.name());
-        names.put("{leader}", leader);
-        names.put("{one}", followers.get(0));
-        names.put("{two}", followers.get(1));
-        names.put(
-                "{id}",
+        List<String> followers = group.nodeIds().stream()
+                .map(map::nodeName)
+                .filter(node -> !node.equals(leader))
+                .toList();
+        cast(leader, followers);
+        name("shard", Integer.toString(shard));
+        name("group", group.name());
+        name(
+                "id",
                 new RequestId(
                                 System.currentTimeMillis(),
                                 ThreadLocalRandom.current().nextLong(),
@@ -69,24 +65,69 @@ final class Cast {
         map.dataGroups().stream()
                 .filter(each -> each.groupId() != group.groupId())
                 .findFirst()
-                .ifPresent(each -> names.put("{other}", each.name()));
-        if (!names.containsKey("{other}") && movesShards(lesson)) {
-            throw new UserException(
-                    ExitCode.CONFLICT, "This lesson needs two groups.", "kvctl cluster up --name two --groups 2");
-        }
+                .ifPresent(each -> name("other", each.name()));
     }
 
-    String in(String text) {
-        String named = text;
-        for (Map.Entry<String, String> name : names.entrySet()) {
-            named = named.replace(name.getKey(), name.getValue());
-        }
-        return named.contains("{now}") ? named.replace("{now}", now()) : named;
+    private void cast(String leader, List<String> followers) {
+        int size = followers.size() + 1;
+        int half = size / 2;
+        List<String> minority = new ArrayList<>(followers.subList(0, size - group.majority() - 1));
+        minority.add(0, leader);
+        name("leader", leader);
+        name("one", followers.get(0));
+        name("two", followers.get(half));
+        name("size", word(size));
+        name("majority", word(group.majority()));
+        names.put("followers", followers);
+        names.put("half", followers.subList(0, half));
+        names.put("rest", followers.subList(half, followers.size()));
+        names.put("spare", followers.subList(1, followers.size()));
+        names.put("minority", minority);
     }
 
-    private String now() {
-        Places places = new Places(shell);
-        String leader = places.leader(places.map().group(names.get("{group}")));
-        return leader == null ? "nobody" : leader;
+    private void name(String name, String value) {
+        names.put(name, List.of(value));
+    }
+
+    private static String word(int number) {
+        return number - 2 < NUMBERS.size() ? NUMBERS.get(number - 2) : Integer.toString(number);
+    }
+
+    int groupId() {
+        return group.groupId();
+    }
+
+    /** With the names as people say them. */
+    String inSentence(String text) {
+        return replace(
+                text,
+                (name, values) -> values.size() < 2
+                        ? String.join("", values)
+                        : String.join(", ", values.subList(0, values.size() - 1)) + " and "
+                                + values.get(values.size() - 1));
+    }
+
+    /** With the names as commands and claims take them. */
+    String inCommand(String text) {
+        return replace(text, (name, values) -> String.join(SIDES.contains(name) ? "," : " ", values));
+    }
+
+    private String replace(String text, BiFunction<String, List<String>, String> joined) {
+        return NAME.matcher(text)
+                .replaceAll(found -> Matcher.quoteReplacement(joined.apply(found.group(1), values(found.group(1)))));
+    }
+
+    private List<String> values(String name) {
+        return switch (name) {
+            case "now" -> {
+                String leader = new Places(shell).leader(group);
+                yield List.of(leader == null ? "nobody" : leader);
+            }
+            case "faults" ->
+                shell.connection().view(null).faults().stream()
+                        .filter(id -> !id.equals(SlowMotion.ID))
+                        .toList();
+            default -> names.get(name);
+        };
     }
 }

@@ -6,22 +6,24 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import kvctl.cli.words.Words;
+import kvctl.text.UserException;
 
 /**
- * What is said, asked and run, in order. Words in braces are names that the cluster gives, see {@link Cast}.
+ * The steps of a lesson, in order. Words in braces are names that the cluster gives, see {@link Cast}.
  *
  * @param end commands that undo it, whatever came of it
  */
-record Lesson(String name, String title, List<Step> steps, List<String> end) {
+public record Lesson(String name, String title, List<Step> steps, List<String> end) {
     /**
      * Says something, or asks what will happen; then it happens.
      *
      * @param ask empty: nothing is asked
      * @param answer number of the right choice, from 1
-     * @param run commands with what must come of them: {@code get lesson => Delhi}, {@code put lesson x => exit 6}
+     * @param actions commands, claims and directions, each with its mark as {@code lessons.txt} explains it
      * @param because why, told when it has happened
      */
-    record Step(String say, String ask, List<String> choices, int answer, List<String> run, String because) {
+    record Step(String say, String ask, List<String> choices, int answer, List<String> actions, String because) {
         static Step of(List<String> lines) {
             List<String> choices = new ArrayList<>();
             int answer = 0;
@@ -31,21 +33,22 @@ record Lesson(String name, String title, List<Step> steps, List<String> end) {
                     answer = line.startsWith("+ ") ? choices.size() : answer;
                 }
             }
-            String say = String.join(
-                    "\n",
-                    lines.stream().filter(line -> !line.matches("[?+$=-] .*")).toList());
             return new Step(
-                    say,
+                    String.join(
+                            "\n",
+                            lines.stream()
+                                    .filter(line -> !line.matches("[?+$!*=-] .*"))
+                                    .toList()),
                     String.join("\n", marked(lines, "? ")),
                     choices,
                     answer,
-                    marked(lines, "$ "),
+                    lines.stream().filter(line -> line.matches("[$!*] .*")).toList(),
                     String.join("\n", marked(lines, "= ")));
         }
     }
 
-    /** As {@code lessons.txt} has them: a blank line ends a step. */
-    static List<Lesson> all() {
+    /** As {@code lessons.txt} has them, in the order of the lecture: a blank line ends a step. */
+    public static List<Lesson> all() {
         List<Lesson> all = new ArrayList<>();
         for (String block : text().split("\n\n+")) {
             List<String> lines =
@@ -60,6 +63,23 @@ record Lesson(String name, String title, List<Step> steps, List<String> end) {
             }
         }
         return all;
+    }
+
+    /** @throws UserException if there is none of that name */
+    public static Lesson named(String name) {
+        List<Lesson> all = all();
+        List<String> names = all.stream().map(Lesson::name).toList();
+        if (!names.contains(name)) {
+            throw UserException.usage(
+                    "There is no lesson '" + name + "'." + Words.didYouMean(name, names),
+                    "lessons: " + String.join(", ", names));
+        }
+        return all.get(names.indexOf(name));
+    }
+
+    /** It moves a shard to another group. */
+    boolean needsTwoGroups() {
+        return steps.stream().flatMap(step -> step.actions().stream()).anyMatch(line -> line.contains("{other}"));
     }
 
     private static String text() {

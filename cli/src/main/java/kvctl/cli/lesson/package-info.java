@@ -1,5 +1,5 @@
 /**
- * Lessons on the running cluster: {@link kvctl.cli.lesson.LessonCommand} lists and begins them, {@link
- * kvctl.cli.lesson.Classroom} holds one. What is said, asked and run stands in {@code lessons.txt} in the resources of this package.
+ * Lessons on the running cluster. {@link kvctl.cli.lesson.Classroom} gives one to an {@link kvctl.cli.lesson.Audience}, in the
+ * terminal or on the page. The lessons stand in {@code lessons.txt} in the resources of this package.
  */
 package kvctl.cli.lesson;

@@ -69,7 +69,7 @@ public final class EventText {
             case "up", "older" -> "is back";
             case "silent" -> "does not respond";
             case "paused" -> "is paused";
-            case "killed", "stopped", "running" -> "is " + now;
+            case "killed", "stopped", "running", "starting" -> "is " + now;
             default -> "is down";
         };
     }

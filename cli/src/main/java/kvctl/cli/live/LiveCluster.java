@@ -6,11 +6,10 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ArrayBlockingQueue;
-import java.util.concurrent.BlockingQueue;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -40,7 +39,7 @@ public final class LiveCluster implements AutoCloseable {
 
     private final Supplier<Target> find;
     private final ScheduledExecutorService clock = Executors.newSingleThreadScheduledExecutor(LiveCluster::thread);
-    private final List<View> views = new CopyOnWriteArrayList<>();
+    private final Viewers viewers = new Viewers();
     private final Map<Integer, LiveNode> nodes = new ConcurrentHashMap<>();
     private final Map<Integer, String> states = new ConcurrentHashMap<>();
     private final ConcurrentLinkedQueue<Happened> news = new ConcurrentLinkedQueue<>();
@@ -49,35 +48,10 @@ public final class LiveCluster implements AutoCloseable {
     private KvClient client;
     private volatile ShardMap map;
     private volatile Consumer<Moment> watcher;
-    private ShardMap shownMap;
-    private String mapText;
     private long ticks;
 
     /** @param nodeId where */
     public record Happened(int nodeId, NodeSight.Event event) {}
-
-    /** What one page is sent. */
-    public static final class View {
-        private static final int WAITING_MOST = 100;
-
-        private final BlockingQueue<String> waiting = new ArrayBlockingQueue<>(WAITING_MOST);
-        private volatile boolean isLost;
-        private boolean isNew = true;
-
-        /** The next message; null: none came in that time. */
-        public String next(long waitMs) throws InterruptedException {
-            return waiting.poll(waitMs, TimeUnit.MILLISECONDS);
-        }
-
-        /** The page reads too slowly, and has to begin anew. */
-        public boolean isLost() {
-            return isLost;
-        }
-
-        private void send(String kind, String data) {
-            isLost |= !waiting.offer("event: " + kind + "\ndata: " + data + "\n\n");
-        }
-    }
 
     /** @param find the cluster: asked again when no node answers, for it may come back at other addresses */
     public LiveCluster(Supplier<Target> find) {
@@ -93,14 +67,8 @@ public final class LiveCluster implements AutoCloseable {
         return thread;
     }
 
-    public View open() {
-        View view = new View();
-        views.add(view);
-        return view;
-    }
-
-    public void close(View view) {
-        views.remove(view);
+    public Viewers viewers() {
+        return viewers;
     }
 
     /** From now on gets each moment, on this cluster's own thread. */
@@ -109,7 +77,7 @@ public final class LiveCluster implements AutoCloseable {
     }
 
     private void tick() {
-        if (views.isEmpty() && watcher == null) {
+        if (viewers.isEmpty() && watcher == null) {
             nodes.clear(); // What they said last will be old when somebody looks again.
             states.clear();
             past.clear();
@@ -118,7 +86,7 @@ public final class LiveCluster implements AutoCloseable {
         try {
             look();
         } catch (RuntimeException e) { // Told, or the pages would just stand still.
-            views.forEach(view -> view.send("broken", SceneText.line(e.toString())));
+            viewers.broken(e.toString());
         }
     }
 
@@ -138,7 +106,11 @@ public final class LiveCluster implements AutoCloseable {
             for (ShardMap.Node place : known.nodes()) {
                 int id = place.nodeId();
                 nodes.computeIfAbsent(id, each -> new LiveNode(client, each))
-                        .ask(thoroughly, moving, events -> events.forEach(event -> news.add(new Happened(id, event))));
+                        .ask(
+                                thoroughly,
+                                moving,
+                                !viewers.isEmpty(),
+                                events -> events.forEach(event -> news.add(new Happened(id, event))));
             }
             nodes.keySet().removeIf(id -> known.nodes().stream().noneMatch(place -> place.nodeId() == id));
             show(known);
@@ -168,7 +140,7 @@ public final class LiveCluster implements AutoCloseable {
             client = now.connect(EVERY_MS * THOROUGHLY_EVERY);
             nodes.clear();
             map = null;
-            shownMap = null;
+            viewers.forgetMap();
         }
     }
 
@@ -182,38 +154,14 @@ public final class LiveCluster implements AutoCloseable {
         while (past.size() > PAST_MOST) {
             past.remove();
         }
-        if (watcher != null) {
-            watcher.accept(moment(known));
-        }
-        if (!views.isEmpty()) {
-            send(known, fresh);
-        }
-    }
-
-    private Moment moment(ShardMap known) {
         Map<Integer, Moment.Seen> seen = new HashMap<>();
-        nodes.forEach((id, node) ->
-                seen.put(id, new Moment.Seen(states.getOrDefault(id, "up"), node.sight(), node.faults())));
-        return new Moment(target.name(), known, seen, List.copyOf(past));
-    }
-
-    private void send(ShardMap known, List<Happened> fresh) {
-        boolean newMap = shownMap == null || known.revision() != shownMap.revision();
-        mapText = newMap ? SceneText.map(target.name(), known) : mapText;
-        shownMap = known;
-        String moment = SceneText.moment(moment(known), nodes, states);
-        String freshText = fresh.isEmpty() ? null : SceneText.news(fresh);
-        for (View view : views) {
-            if (view.isNew || newMap) {
-                view.send("map", mapText);
-            }
-            if (view.isNew) {
-                view.send("news", SceneText.news(past));
-            } else if (freshText != null) {
-                view.send("news", freshText);
-            }
-            view.isNew = false;
-            view.send("moment", moment);
+        nodes.forEach((id, node) -> seen.put(id, node.seen(states.getOrDefault(id, "up"))));
+        Moment now = new Moment(target.name(), known, seen, List.copyOf(past));
+        if (watcher != null) {
+            watcher.accept(now);
+        }
+        if (!viewers.isEmpty()) {
+            viewers.show(now, fresh);
         }
     }
 
@@ -226,12 +174,21 @@ public final class LiveCluster implements AutoCloseable {
         String state = state(place, node);
         String before = states.put(place.nodeId(), state);
         if (before != null && !before.equals(state)) {
-            long nowMs = System.currentTimeMillis();
-            news.add(new Happened(place.nodeId(), new NodeSight.Event(0, nowMs, "state", 0, 0, 0, 0, state)));
+            long atMs = sinceMs(place, state).orElseGet(System::currentTimeMillis); // Before its effects.
+            NodeSight.Event event = new NodeSight.Event(0, atMs, "state", 0, 0, 0, 0, state);
+            news.add(new Happened(place.nodeId(), event));
         }
     }
 
-    /** {@code up}, {@code older}, what a command of this machine did to it, or {@code silent} or {@code down}. */
+    /** When a command of this machine brought the node into that state; empty if none did. */
+    private Optional<Long> sinceMs(ShardMap.Node place, String state) {
+        return Optional.ofNullable(target.dir())
+                .flatMap(dir -> dir.run(place.name()))
+                .filter(run -> run.state().text().equals(state))
+                .map(NodeRun::sinceMs);
+    }
+
+    /** {@code up}, {@code older}, what a command of this machine did to it, {@code starting}, {@code silent} or {@code down}. */
     private String state(ShardMap.Node place, LiveNode node) {
         NodeLook look = node.look();
         if (look != null && look.sight() != null && node.silentMs() < SILENT_MS) {
@@ -246,7 +203,16 @@ public final class LiveCluster implements AutoCloseable {
         } catch (UncheckedIOException e) {
             return "down"; // Its record is just being written, or gone with the cluster.
         }
-        return look == null || look.sight() != null || look.isSilent() ? "silent" : "down";
+        boolean refuses = look != null && look.sight() == null && !look.isSilent();
+        String before = states.get(place.nodeId());
+        boolean wasGone = before != null
+                && !Set.of("up", "older", "silent", "paused", "down").contains(before);
+        if (dir != null && wasGone) {
+            return "starting"; // It has a process again, which has not answered yet.
+        }
+        boolean isResumed = "paused".equals(before)
+                && System.currentTimeMillis() - sinceMs(place, "running").orElse(0L) < SILENT_MS;
+        return refuses ? "down" : isResumed ? before : "silent";
     }
 
     @Override

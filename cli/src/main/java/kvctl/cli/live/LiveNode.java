@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import kvctl.client.KvClient;
+import kvctl.protocol.EntryText;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.Request;
@@ -14,8 +15,11 @@ import kvctl.protocol.ShardStatus;
  * What one node said last. It is asked again and again, but never before it has answered. Answers come on the client's
  * thread, questions from another one.
  */
-public final class LiveNode {
+final class LiveNode {
     private static final long ASK_MS = 1_000;
+
+    /** As many as a page has room for. */
+    private static final int ENTRIES = 10;
 
     /** An older node ends the connection when it is asked what it sees. */
     private static final long ASK_OLDER_AGAIN_MS = 10_000;
@@ -27,6 +31,7 @@ public final class LiveNode {
     private volatile NodeSight sight;
     private volatile List<FaultStatus> faults = List.of();
     private volatile List<ShardStatus> shards = List.of();
+    private volatile List<EntryText> entries = List.of();
     private volatile long answeredMs = nowMs();
     private volatile long known;
     private volatile boolean faultsChanged = true;
@@ -46,13 +51,17 @@ public final class LiveNode {
      *
      * @param thoroughly which faults are in force in any case
      * @param moving and how its shards move
+     * @param withEntries and what its last entries hold
      * @param news gets what has happened there
      */
-    void ask(boolean thoroughly, boolean moving, Consumer<List<NodeSight.Event>> news) {
+    void ask(boolean thoroughly, boolean moving, boolean withEntries, Consumer<List<NodeSight.Event>> news) {
         if (!asked.compareAndSet(false, true)) {
             return;
         }
         boolean older = look != null && look.older() && nowMs() - olderSinceMs < ASK_OLDER_AGAIN_MS;
+        if (withEntries && !older) { // First, so that they are there when the sight is.
+            EntryTexts.ask(client, nodeId, ENTRIES).thenAccept(told -> entries = told.isEmpty() ? entries : told);
+        }
         (older ? NodeLook.askOlder(client, nodeId, ASK_MS) : NodeLook.ask(client, nodeId, known, ASK_MS))
                 .whenComplete((answer, bug) -> {
                     take(answer, news);
@@ -90,13 +99,8 @@ public final class LiveNode {
     }
 
     /** Null: nothing yet. */
-    public NodeLook look() {
+    NodeLook look() {
         return look;
-    }
-
-    /** The last that it said of its replicas, however long ago; null: nothing yet. */
-    public NodeSight sight() {
-        return sight;
     }
 
     /** Since it last said something. */
@@ -104,11 +108,7 @@ public final class LiveNode {
         return nowMs() - answeredMs;
     }
 
-    public List<FaultStatus> faults() {
-        return faults;
-    }
-
-    public List<ShardStatus> shards() {
-        return shards;
+    Moment.Seen seen(String state) {
+        return new Moment.Seen(state, sight, faults, shards, entries);
     }
 }

@@ -9,10 +9,12 @@ import java.util.Set;
 import kvctl.cli.live.LiveCluster.Happened;
 import kvctl.cluster.view.Majority;
 import kvctl.cluster.view.Walls;
+import kvctl.protocol.EntryText;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
+import kvctl.protocol.ShardStatus;
 import kvctl.protocol.Voice;
 
 /**
@@ -29,8 +31,19 @@ public record Moment(String cluster, ShardMap map, Map<Integer, Seen> nodes, Lis
      *
      * @param state {@code up}, {@code older} (its release), or why it does not answer
      * @param sight the last that it said, however long ago; null: nothing yet
+     * @param shards as it told them while some were moving
+     * @param entries the last ones of its logs, if somebody looks at them
      */
-    public record Seen(String state, NodeSight sight, List<FaultStatus> faults) {
+    public record Seen(
+            String state,
+            NodeSight sight,
+            List<FaultStatus> faults,
+            List<ShardStatus> shards,
+            List<EntryText> entries) {
+        public Seen(String state, NodeSight sight, List<FaultStatus> faults) {
+            this(state, sight, faults, List.of(), List.of());
+        }
+
         public boolean answers() {
             return state.equals("up") || state.equals("older");
         }
@@ -73,7 +86,7 @@ public record Moment(String cluster, ShardMap map, Map<Integer, Seen> nodes, Lis
         return replicas;
     }
 
-    private List<FaultStatus> inForce() {
+    List<FaultStatus> inForce() {
         return nodes.values().stream().flatMap(node -> node.faults().stream()).toList();
     }
 

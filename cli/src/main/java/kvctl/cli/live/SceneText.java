@@ -7,8 +7,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import kvctl.cli.print.Json;
 import kvctl.cli.print.Keys;
+import kvctl.cluster.SlowMotion;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
@@ -16,17 +18,17 @@ import kvctl.protocol.ShardStatus;
 import kvctl.protocol.Shards;
 
 /** What the page is told, as JSON in one line. Nodes and groups go by their ids. */
-public final class SceneText {
+final class SceneText {
     private static final int SAMPLES_MOST = 10_000;
 
     private SceneText() {}
 
-    public static String line(String text) {
+    static String line(String text) {
         return new Json().text(text).toString();
     }
 
     /** Which groups and nodes there are, and who owns which shard. */
-    public static String map(String cluster, ShardMap map) {
+    static String map(String cluster, ShardMap map) {
         Json json = new Json().open('{');
         json.name("rev").number(map.revision()).name("number").number(map.number());
         json.name("cluster").text(cluster).name("groups").open('[');
@@ -66,7 +68,7 @@ public final class SceneText {
         return null;
     }
 
-    public static String news(Collection<LiveCluster.Happened> all) {
+    static String news(Collection<LiveCluster.Happened> all) {
         Json json = new Json().open('[');
         for (LiveCluster.Happened each : all) {
             NodeSight.Event event = each.event();
@@ -79,19 +81,17 @@ public final class SceneText {
         return json.close(']').toString();
     }
 
-    /** @param states of the nodes, by id */
-    public static String moment(Moment now, Map<Integer, LiveNode> nodes, Map<Integer, String> states) {
+    /** @param mayRead which texts of entries are in it */
+    static String moment(Moment now, Predicate<String> mayRead) {
         ShardMap map = now.map();
         Json json = new Json().open('{').name("at").number(System.currentTimeMillis());
-        json.name("rev").number(map.revision()).name("nodes").open('[');
-        Map<Integer, GroupLogs> logs = logs(map, nodes);
-        List<LiveNode> all = new ArrayList<>();
+        json.name("rev").number(map.revision()).name("slow").number(SlowMotion.factor(now.inForce()));
+        json.name("nodes").open('[');
+        Map<Integer, GroupLogs> logs = logs(now);
         for (ShardMap.Node place : map.nodes()) {
-            LiveNode node = nodes.get(place.nodeId());
-            all.add(node);
-            json.open('{').name("id").number(place.nodeId());
-            json.name("state").text(states.getOrDefault(place.nodeId(), "up"));
+            Moment.Seen node = now.node(place.nodeId());
             NodeSight sight = node.sight();
+            json.open('{').name("id").number(place.nodeId()).name("state").text(node.state());
             json.name("seen").number(sight == null ? 0 : sight.nowMs());
             json.name("replicas").open('[');
             if (sight != null) {
@@ -100,32 +100,44 @@ public final class SceneText {
             json.close(']').close('}');
         }
         groups(json.close(']').name("groups"), now);
-        faults(json.name("faults"), all);
-        moves(json.name("moves"), map, all);
+        entries(json.name("entries"), now, mayRead);
+        faults(json.name("faults"), now);
+        moves(json.name("moves"), now);
         return json.close('}').toString();
     }
 
     /** How many nodes each group can still lose. */
-    public static Json groups(Json json, Moment now) {
+    private static void groups(Json json, Moment now) {
         json.open('[');
         for (ShardMap.Group group : now.map().groups()) {
             json.open('{').name("id").number(group.groupId());
             json.name("spare").number(now.quorum(group).spare()).close('}');
         }
-        return json.close(']');
+        json.close(']');
     }
 
-    private static Map<Integer, GroupLogs> logs(ShardMap map, Map<Integer, LiveNode> nodes) {
+    /** The texts by {@code GROUP/INDEX/TERM}. */
+    private static void entries(Json json, Moment now, Predicate<String> mayRead) {
+        json.open('{');
+        now.nodes().values().stream()
+                .flatMap(node -> node.entries().stream())
+                .distinct()
+                .filter(entry -> mayRead.test(entry.text()))
+                .forEach(entry -> json.name(entry.groupId() + "/" + entry.index() + "/" + entry.term())
+                        .text(entry.text()));
+        json.close('}');
+    }
+
+    private static Map<Integer, GroupLogs> logs(Moment now) {
         Map<Integer, GroupLogs> logs = new LinkedHashMap<>();
-        for (ShardMap.Group group : map.groups()) {
+        for (ShardMap.Group group : now.map().groups()) {
             List<NodeSight.Replica> answering = new ArrayList<>();
             List<NodeSight.Replica> past = new ArrayList<>();
-            for (LiveNode node : nodes.values()) {
-                boolean answers = node.look() != null && node.look().sight() != null;
+            for (Moment.Seen node : now.nodes().values()) {
                 NodeSight.Replica replica =
                         node.sight() == null ? null : node.sight().replica(group.groupId());
                 if (replica != null) {
-                    (answers ? answering : past).add(replica);
+                    (node.answers() ? answering : past).add(replica);
                 }
             }
             logs.put(group.groupId(), GroupLogs.of(answering, past));
@@ -166,11 +178,11 @@ public final class SceneText {
     }
 
     /** Each fault once, with the rules that all nodes together have of it, such as {@code cut 1>2}. */
-    private static void faults(Json json, List<LiveNode> nodes) {
+    private static void faults(Json json, Moment now) {
         Map<String, Set<String>> rules = new LinkedHashMap<>();
         Map<String, String> texts = new LinkedHashMap<>();
-        for (LiveNode node : nodes) {
-            for (FaultStatus fault : node.faults()) {
+        for (FaultStatus fault : now.inForce()) {
+            if (!fault.id().equals(SlowMotion.ID)) { // It breaks nothing, and has a field of its own.
                 texts.put(fault.id(), fault.description());
                 Set<String> known = rules.computeIfAbsent(fault.id(), id -> new TreeSet<>());
                 fault.rules().forEach(rule -> known.add(rule.fault().text(String::valueOf)));
@@ -187,9 +199,10 @@ public final class SceneText {
     }
 
     /** Shards on their way, as the groups that take them see it. */
-    private static void moves(Json json, ShardMap map, List<LiveNode> nodes) {
+    private static void moves(Json json, Moment now) {
+        ShardMap map = now.map();
         Map<Integer, ShardStatus> moves = new LinkedHashMap<>();
-        for (LiveNode node : nodes) {
+        for (Moment.Seen node : now.nodes().values()) {
             for (ShardStatus shard : node.shards()) {
                 boolean comes = map.movingTo()[shard.shardId()] == shard.groupId()
                         && shard.state().equals("receiving");

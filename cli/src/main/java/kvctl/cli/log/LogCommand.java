@@ -1,11 +1,13 @@
 package kvctl.cli.log;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.random.RandomGenerator;
+import kvctl.cli.live.EntryTexts;
 import kvctl.cli.live.GroupLogs;
 import kvctl.cli.live.NodeLook;
 import kvctl.cli.options.NodeSelector;
@@ -14,6 +16,7 @@ import kvctl.cli.print.Column;
 import kvctl.cli.print.Rows;
 import kvctl.cli.shell.Shell;
 import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.Limits;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
@@ -24,9 +27,10 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "log",
         header = "Show the Raft logs of a group's replicas side by side.",
-        description = "%nEach entry is shown by its term; ? marks one that is not committed yet, x one that "
-                + "will be overwritten. A node that is cut off shows the log as it has it. The nodes' log files are "
-                + "something else: see 'kvctl cluster logs'.",
+        description =
+                "%nEach entry is shown by its term, the last ones also with what they hold; ? marks one that is not committed "
+                        + "yet, x one that will be overwritten. A node that is cut off shows the log as it has it. The nodes' log files are "
+                        + "something else: see 'kvctl cluster logs'.",
         footer = {
             "  Compare the logs of a group:",
             "    kvctl log g1",
@@ -67,6 +71,11 @@ public final class LogCommand implements Callable<Integer> {
     @Option(names = "--follow", description = "Keep the picture up to date, until Ctrl-C.")
     private boolean follow;
 
+    @Option(
+            names = "--contents",
+            description = "In a pipe or a format for programs, add a column with what each entry holds.")
+    private boolean contents;
+
     public LogCommand(Shell shell) {
         this.shell = shell;
     }
@@ -89,7 +98,7 @@ public final class LogCommand implements Callable<Integer> {
         if (isDrawn) {
             draw(map, groups, wanted);
         } else {
-            write(groups, look(map), wanted);
+            write(groups, look(map), contents ? texts(map) : null, wanted);
         }
         return 0;
     }
@@ -98,10 +107,11 @@ public final class LogCommand implements Callable<Integer> {
         int drawn = 0;
         do {
             Map<ShardMap.Node, NodeLook> looks = look(map);
+            EntryTexts texts = texts(map);
             StringBuilder text = new StringBuilder(drawn == 0 ? "" : "\u001b[" + drawn + "A\u001b[J");
             drawn = 0;
             for (ShardMap.Group group : groups) {
-                List<String> lines = new LogDrawing(shell.console(), map, group, count).draw(looks, wanted);
+                List<String> lines = new LogDrawing(shell.console(), map, group, count, texts).draw(looks, wanted);
                 lines.forEach(line -> text.append(line).append('\n'));
                 drawn += lines.size();
             }
@@ -117,6 +127,13 @@ public final class LogCommand implements Callable<Integer> {
         return NodeLook.all(shell.connection(), map, id -> Long.MAX_VALUE, ClusterView.NODE_MS);
     }
 
+    private EntryTexts texts(ShardMap map) {
+        int last = Math.min(count == null ? FEW : count, Limits.ENTRY_TEXTS_MAX);
+        List<Integer> ids = map.nodes().stream().map(ShardMap.Node::nodeId).toList();
+        return new EntryTexts(
+                NodeLook.ofEach(shell.connection(), ids, (client, id) -> EntryTexts.ask(client, id, last)));
+    }
+
     /** The group's logs; nodes that do not answer are not in it. */
     static GroupLogs logs(ShardMap.Group group, Map<ShardMap.Node, NodeLook> looks) {
         List<NodeSight.Replica> replicas = looks.values().stream()
@@ -126,20 +143,24 @@ public final class LogCommand implements Callable<Integer> {
         return GroupLogs.of(replicas, List.of());
     }
 
-    private void write(List<ShardMap.Group> groups, Map<ShardMap.Node, NodeLook> looks, List<String> wanted) {
-        try (Rows rows = shell.rows(
-                "log",
+    private void write(
+            List<ShardMap.Group> groups, Map<ShardMap.Node, NodeLook> looks, EntryTexts texts, List<String> wanted) {
+        List<Column> columns = new ArrayList<>(List.of(
                 Column.text("group"),
                 Column.text("node"),
                 Column.text("role"),
                 Column.number("index"),
                 Column.number("term"),
-                Column.text("state"))) {
+                Column.text("state")));
+        if (contents) {
+            columns.add(Column.text("contents"));
+        }
+        try (Rows rows = shell.rows("log", columns.toArray(Column[]::new))) {
             for (ShardMap.Group group : groups) {
                 GroupLogs logs = logs(group, looks);
                 looks.forEach((place, look) -> {
                     if (group.nodeIds().contains(place.nodeId()) && wanted.contains(place.name())) {
-                        write(rows, group.name(), place.name(), look, look.replica(group.groupId()), logs);
+                        write(rows, group, place.name(), look, logs, texts);
                     }
                 });
             }
@@ -147,8 +168,8 @@ public final class LogCommand implements Callable<Integer> {
     }
 
     /** A row for each entry; one without an entry for a node that tells of none. */
-    private void write(
-            Rows rows, String group, String place, NodeLook look, NodeSight.Replica replica, GroupLogs logs) {
+    private void write(Rows rows, ShardMap.Group group, String place, NodeLook look, GroupLogs logs, EntryTexts texts) {
+        NodeSight.Replica replica = look.replica(group.groupId());
         List<Object[]> cells = new ArrayList<>();
         if (replica != null && !look.older()) {
             long from = Math.max(replica.firstIndex(), replica.lastIndex() - (count == null ? FEW : count) + 1);
@@ -157,13 +178,15 @@ public final class LogCommand implements Callable<Integer> {
             for (long index = from; index <= replica.lastIndex(); index++) {
                 boolean lost = lostFrom != 0 && index >= lostFrom;
                 String state = lost ? "overwritten" : index <= committed ? "committed" : "open";
-                cells.add(new Object[] {group, place, replica.role(), index, replica.termAt(index), state});
+                String text = contents ? texts.of(replica, index) : null;
+                cells.add(
+                        new Object[] {group.name(), place, replica.role(), index, replica.termAt(index), state, text});
             }
         }
         if (cells.isEmpty()) {
             String role = replica != null ? replica.role() : look.isSilent() ? "silent" : "down";
-            cells.add(new Object[] {group, place, role, null, null, null});
+            cells.add(new Object[] {group.name(), place, role, null, null, null, null});
         }
-        cells.forEach(rows::row);
+        cells.forEach(row -> rows.row(contents ? row : Arrays.copyOf(row, row.length - 1)));
     }
 }

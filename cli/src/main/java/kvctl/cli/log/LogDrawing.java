@@ -4,31 +4,37 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
+import kvctl.cli.live.EntryTexts;
 import kvctl.cli.live.GroupLogs;
 import kvctl.cli.live.NodeLook;
 import kvctl.cli.print.Console;
 import kvctl.cli.print.Ink;
+import kvctl.cli.print.TextWidth;
 import kvctl.protocol.NodeSight.Replica;
 import kvctl.protocol.ShardMap;
 
 /** The logs of one group for a terminal: a row for each node, a cell for each entry. */
 final class LogDrawing {
     private static final int ROLE_WIDTH = 26;
+    private static final int CONTENTS = 5;
 
     private final Console console;
     private final ShardMap map;
     private final ShardMap.Group group;
     private final Integer count;
+    private final EntryTexts texts;
 
     /** The marks that were used, with what they mean. */
     private final Map<String, String> legend = new LinkedHashMap<>();
 
     /** @param count of entries; null: what fits */
-    LogDrawing(Console console, ShardMap map, ShardMap.Group group, Integer count) {
+    LogDrawing(Console console, ShardMap map, ShardMap.Group group, Integer count, EntryTexts texts) {
         this.console = console;
         this.map = map;
         this.group = group;
         this.count = count;
+        this.texts = texts;
     }
 
     /** The lines of the drawing. @param wanted names of the nodes that are drawn */
@@ -62,9 +68,30 @@ final class LogDrawing {
                 lines.add(name + " ".repeat(names - name.length()) + row);
             }
         }
+        lines.addAll(contents(looks, wanted, first, last));
         List<String> meanings = new ArrayList<>(List.of("each entry is shown by its term"));
         meanings.addAll(legend.values());
         lines.add(console.paint(Ink.DIM, String.join("; ", meanings)));
+        return lines;
+    }
+
+    /** The last entries that are drawn, each once: in a cell there is no room for what it holds. */
+    private List<String> contents(Map<ShardMap.Node, NodeLook> looks, List<String> wanted, long first, long last) {
+        List<String> lines = new ArrayList<>();
+        for (long index = Math.max(first, last - CONTENTS + 1); index <= last; index++) {
+            Map<Long, String> byTerm = new TreeMap<>();
+            for (Map.Entry<ShardMap.Node, NodeLook> each : looks.entrySet()) {
+                Replica replica = each.getValue().replica(group.groupId());
+                String text = replica == null || !isDrawn(each.getKey(), wanted) ? null : texts.of(replica, index);
+                if (text != null) {
+                    byTerm.put(replica.termAt(index), text + " (term " + replica.termAt(index) + ")");
+                }
+            }
+            if (!byTerm.isEmpty()) {
+                String line = "entry " + index + ": " + String.join(", or ", byTerm.values());
+                lines.add(TextWidth.cut(line, console.columns() - 1));
+            }
+        }
         return lines;
     }
 

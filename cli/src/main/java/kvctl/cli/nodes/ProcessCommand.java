@@ -15,10 +15,12 @@ import kvctl.cli.launch.ClusterLock;
 import kvctl.cli.launch.Starts;
 import kvctl.cli.launch.UpPlan;
 import kvctl.cli.options.NodeSelector;
+import kvctl.cli.options.Places;
 import kvctl.cli.print.Column;
 import kvctl.cli.print.Rows;
 import kvctl.cli.shell.Shell;
 import kvctl.cli.words.CommandTable;
+import kvctl.cluster.SlowMotion;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.Home;
@@ -109,6 +111,9 @@ public final class ProcessCommand implements Callable<Integer> {
             Map<String, Long> oldPids = new LinkedHashMap<>();
             names.forEach(node -> oldPids.put(node, fleet.pid(node)));
             act(dir, topology, nodes, waitMs);
+            if (!verb.interrupts() || verb == NodeVerb.RESTART) {
+                keepSlowMotion(before);
+            }
             Cost cost = Cost.NOTHING;
             Map<String, List<String>> led = new TreeMap<>();
             if (verb.interrupts()) {
@@ -259,6 +264,13 @@ public final class ProcessCommand implements Callable<Integer> {
                 }
             }
             case START -> starts.start(chosen, waitMs);
+        }
+    }
+
+    /** @param before what the nodes said before some of them came back */
+    private void keepSlowMotion(Survey before) {
+        if (before.answers().values().stream().anyMatch(node -> node.faults().contains(SlowMotion.ID))) {
+            SlowMotion.extend(new Places(shell).faults());
         }
     }
 

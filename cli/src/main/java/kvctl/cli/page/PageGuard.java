@@ -16,12 +16,19 @@ import java.util.Set;
  */
 final class PageGuard {
     private static final int SECRET_BYTES = 12;
+
+    /** People copy it from a projector. */
+    private static final int GUESTS_SECRET_BYTES = 5;
+
     private static final Set<String> OWN_NAMES = Set.of("127.0.0.1", "localhost", "[::1]");
 
     private final String secret;
+    private final boolean isForGuests;
 
-    PageGuard() {
-        byte[] bytes = new byte[SECRET_BYTES];
+    /** @param isForGuests they only watch, from other machines, which know this one by any name */
+    PageGuard(boolean isForGuests) {
+        this.isForGuests = isForGuests;
+        byte[] bytes = new byte[isForGuests ? GUESTS_SECRET_BYTES : SECRET_BYTES];
         new SecureRandom().nextBytes(bytes);
         secret = HexFormat.of().formatHex(bytes);
     }
@@ -36,7 +43,7 @@ final class PageGuard {
         Headers headers = exchange.getRequestHeaders();
         String host = String.valueOf(headers.getFirst("Host"));
         String name = host.replaceFirst(":\\d+$", "").toLowerCase(Locale.ROOT);
-        if (!OWN_NAMES.contains(name)) {
+        if (!isForGuests && !OWN_NAMES.contains(name)) {
             return "The address has the wrong host name: use the address that 'kvctl ui' printed.";
         }
         String origin = headers.getFirst("Origin");
@@ -55,7 +62,8 @@ final class PageGuard {
 
     /** Takes as long for every wrong secret, so that it can't be guessed piece by piece. */
     private boolean isKnown(String path) {
-        String shown = path.substring(0, Math.min(path.length(), prefix().length()));
+        String whole = path + "/"; // People leave it out when they type the address.
+        String shown = whole.substring(0, Math.min(whole.length(), prefix().length()));
         return MessageDigest.isEqual(bytes(shown), bytes(prefix()));
     }
 

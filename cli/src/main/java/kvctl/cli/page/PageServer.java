@@ -8,44 +8,60 @@ import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
-import kvctl.cli.live.LiveCluster;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
+import kvctl.cli.live.Viewers;
 import kvctl.node.http.PictureFile;
 
-/** Serves the page on loopback: its files, what happens as server-sent events, and what is to be run. */
+/** Serves the page: its files, what happens as server-sent events, and to its owner what is to be run. */
 final class PageServer implements AutoCloseable {
     private static final int LINE_MOST_BYTES = 64 << 10;
     private static final int PAGES_MOST = 32;
+    private static final int GUESTS_MOST = 300;
     private static final long SIGN_OF_LIFE_MS = 5_000;
 
     private static final String POLICY =
             "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:;"
                     + " form-action 'none'; frame-ancestors 'none'; base-uri 'none'";
 
-    /** Of this page alone, by path behind the secret. */
-    private static final Map<String, String> FILES = Map.of("", "picture.html", "ui.js", "ui.js");
+    /** Of this page alone; the others are those of every picture. */
+    private static final Set<String> FILES =
+            Set.of("picture.html", "ui.js", "feed.js", "lesson.js", "past.js", "save.js", "replay.js");
+
+    private static final Predicate<String> ALL_ENTRIES = text -> true;
+
+    /** Guests have no right to read keys: they see the entries that hold none, and those that lessons write. */
+    private static final Predicate<String> GUESTS_ENTRIES =
+            text -> text.matches("no-op|members|map|delete lesson|lesson\\+?=.*");
 
     private final HttpServer server;
     private final ExecutorService threads = Executors.newCachedThreadPool(PageServer::thread);
-    private final PageGuard guard = new PageGuard();
-    private final Semaphore pages = new Semaphore(PAGES_MOST);
-    private final LiveCluster cluster;
-    private final PageShell shell;
+    private final String host;
+    private final PageGuard guard;
+    private final Semaphore pages;
+    private final Viewers viewers;
+    private final Map<String, UnaryOperator<String>> orders;
 
     /**
-     * @param port 0: any that is free
+     * @param address port 0: any that is free
+     * @param orders by their paths, each from the body of a POST to JSON; none: the page is for guests, who only watch
      * @throws IOException if the port can't be had
      */
-    PageServer(int port, LiveCluster cluster, PageShell shell) throws IOException {
-        this.cluster = cluster;
-        this.shell = shell;
+    PageServer(InetSocketAddress address, Viewers viewers, Map<String, UnaryOperator<String>> orders)
+            throws IOException {
+        this.viewers = viewers;
+        this.orders = orders;
+        host = address.getHostString();
+        guard = new PageGuard(isForGuests());
+        pages = new Semaphore(isForGuests() ? GUESTS_MOST : PAGES_MOST);
         System.setProperty("sun.net.httpserver.nodelay", "true"); // Ten small messages a second must not wait.
-        server = HttpServer.create(new InetSocketAddress(InetAddress.getByName("127.0.0.1"), port), 0);
+        server = HttpServer.create(address, 0);
         server.setExecutor(threads);
         server.createContext("/", this::answer);
         server.start();
@@ -57,9 +73,13 @@ final class PageServer implements AutoCloseable {
         return thread;
     }
 
-    /** For a browser of this machine; whoever has it may do what its owner may. */
+    private boolean isForGuests() {
+        return orders.isEmpty();
+    }
+
+    /** For a browser, with the secret that lets it in. */
     String address() {
-        return "http://127.0.0.1:" + port() + guard.prefix();
+        return "http://" + (host.contains(":") ? "[" + host + "]" : host) + ":" + port() + guard.prefix();
     }
 
     int port() {
@@ -74,31 +94,40 @@ final class PageServer implements AutoCloseable {
             headers.set("Referrer-Policy", "no-referrer");
             headers.set("Cache-Control", "no-store");
             String problem = guard.problem(exchange);
+            String whole = exchange.getRequestURI().getPath();
             if (problem != null) {
                 send(exchange, 403, "text/plain", problem.getBytes(UTF_8));
-                return;
-            }
-            String path =
-                    exchange.getRequestURI().getPath().substring(guard.prefix().length());
-            boolean gets = exchange.getRequestMethod().equals("GET");
-            if (path.equals("events") && gets) {
-                events(exchange);
-            } else if (path.equals("run") && exchange.getRequestMethod().equals("POST")) {
-                run(exchange);
-            } else if (FILES.containsKey(path) && gets) {
-                String file = FILES.get(path);
-                String type = file.endsWith(".js") ? "text/javascript" : "text/html";
-                try (InputStream in = PageServer.class.getResourceAsStream(file)) {
-                    send(exchange, 200, type, in.readAllBytes());
-                }
+            } else if (whole.length() < guard.prefix().length()) {
+                headers.set("Location", guard.prefix());
+                send(exchange, 302, "text/plain", new byte[0]);
             } else {
-                PictureFile file = gets ? PictureFile.find(path) : null;
-                if (file == null) {
-                    send(exchange, 404, "text/plain", "There is no such page.".getBytes(UTF_8));
-                } else {
-                    send(exchange, 200, file.contentType(), file.bytes());
-                }
+                answer(exchange, whole.substring(guard.prefix().length()));
             }
+        }
+    }
+
+    private void answer(HttpExchange exchange, String path) throws IOException {
+        String method = exchange.getRequestMethod();
+        PictureFile file = method.equals("GET") ? file(path) : null;
+        if (path.equals("events") && method.equals("GET")) {
+            events(exchange);
+        } else if (orders.containsKey(path) && method.equals("POST")) {
+            obey(exchange, orders.get(path));
+        } else if (file != null) {
+            send(exchange, 200, file.contentType(), file.bytes());
+        } else {
+            send(exchange, 404, "text/plain", "There is no such page.".getBytes(UTF_8));
+        }
+    }
+
+    /** Null if there is none. The script of guests is the one that only shows. */
+    private PictureFile file(String path) throws IOException {
+        String name = path.isEmpty() ? "picture.html" : path.equals("ui.js") && isForGuests() ? "feed.js" : path;
+        if (!FILES.contains(name)) {
+            return PictureFile.find(name);
+        }
+        try (InputStream in = PageServer.class.getResourceAsStream(name)) {
+            return new PictureFile(name.endsWith(".js") ? "text/javascript" : "text/html", in.readAllBytes());
         }
     }
 
@@ -108,7 +137,7 @@ final class PageServer implements AutoCloseable {
         exchange.getResponseBody().write(body);
     }
 
-    private void run(HttpExchange exchange) throws IOException {
+    private static void obey(HttpExchange exchange, UnaryOperator<String> order) throws IOException {
         byte[] line = exchange.getRequestBody().readNBytes(LINE_MOST_BYTES + 1);
         if (line.length > LINE_MOST_BYTES) {
             send(exchange, 413, "text/plain", "A command line has at most 64 KiB here.".getBytes(UTF_8));
@@ -118,7 +147,7 @@ final class PageServer implements AutoCloseable {
                 exchange,
                 200,
                 "application/json",
-                shell.run(new String(line, UTF_8)).getBytes(UTF_8));
+                order.apply(new String(line, UTF_8)).getBytes(UTF_8));
     }
 
     /** Ends when the page is closed, or can't keep up; then it asks again by itself. */
@@ -127,20 +156,20 @@ final class PageServer implements AutoCloseable {
             send(exchange, 503, "text/plain", "Too many pages are open.".getBytes(UTF_8));
             return;
         }
-        LiveCluster.View view = cluster.open();
+        Viewers.Viewer viewer = viewers.open(isForGuests() ? GUESTS_ENTRIES : ALL_ENTRIES);
         try {
             exchange.getResponseHeaders().set("Content-Type", "text/event-stream; charset=utf-8");
             exchange.sendResponseHeaders(200, 0);
             OutputStream out = exchange.getResponseBody();
-            while (!view.isLost()) {
-                String next = view.next(SIGN_OF_LIFE_MS);
+            while (!viewer.isLost()) {
+                String next = viewer.next(SIGN_OF_LIFE_MS);
                 out.write((next == null ? ":\n\n" : next).getBytes(UTF_8));
                 out.flush();
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {
-            cluster.close(view);
+            viewers.close(viewer);
             pages.release();
         }
     }
@@ -149,6 +178,5 @@ final class PageServer implements AutoCloseable {
     public void close() {
         server.stop(0);
         threads.shutdownNow();
-        cluster.close();
     }
 }

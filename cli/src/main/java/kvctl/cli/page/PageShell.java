@@ -1,7 +1,9 @@
 package kvctl.cli.page;
 
 import java.io.ByteArrayOutputStream;
+import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.Map;
 import kvctl.cli.print.Console;
 import kvctl.cli.print.Json;
@@ -26,15 +28,28 @@ final class PageShell {
         this.env = env;
     }
 
+    /** A shell of its own for something that is done on the page, and that nobody reads the output of. */
+    Shell open() {
+        return open(OutputStream.nullOutputStream(), OutputStream.nullOutputStream());
+    }
+
+    private Shell open(OutputStream out, OutputStream err) {
+        Shell shell = new Shell(Console.caught(out, err, env), settings);
+        shell.takeInput();
+        return shell;
+    }
+
+    Runner commands(Shell shell) {
+        return commands.on(shell);
+    }
+
     /** Runs a command line; any thread. Returns JSON: its exit code, its errors, and what it has read. */
     String run(String text) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
-        Console console = Console.caught(out, err, env);
         boolean reads = false;
         int code;
-        try (Shell shell = new Shell(console, settings)) {
-            shell.takeInput();
+        try (Shell shell = open(out, err)) {
             try {
                 String[] words = words(text);
                 reads = CommandTable.of(words).effect() == CommandTable.Effect.READS;
@@ -53,7 +68,7 @@ final class PageShell {
                 .toString();
     }
 
-    private static String[] words(String text) {
+    private String[] words(String text) {
         Tokenizer.Line line = Tokenizer.split(text);
         String[] words = CommandRun.own(line.words());
         if (line.state() != Tokenizer.State.COMPLETE || line.pipe() != null) {
@@ -63,6 +78,9 @@ final class PageShell {
         }
         if (words.length == 0) {
             throw UserException.usage("Type a command, such as: put city Delhi", null);
+        }
+        if (words.length > 2 && words[0].equals("-c") && words[1].equals(settings.cluster())) {
+            words = Arrays.copyOfRange(words, 2, words.length); // As the page shows its commands.
         }
         CommandTable.Row command = CommandTable.of(words);
         if (command == null || !command.isForPage()) {

@@ -1,9 +1,9 @@
 package kvctl.cli.page;
 
-import java.io.IOException;
-import java.util.Map;
+import java.net.InetSocketAddress;
 import java.util.concurrent.Callable;
-import kvctl.cli.live.LiveCluster;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import kvctl.cli.print.Column;
 import kvctl.cli.print.Format;
 import kvctl.cli.print.Rows;
@@ -11,7 +11,7 @@ import kvctl.cli.shell.Runner;
 import kvctl.cli.shell.Settings;
 import kvctl.cli.shell.Shell;
 import kvctl.cli.shell.Target;
-import kvctl.text.ExitCode;
+import kvctl.cli.words.Words;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -27,15 +27,18 @@ import picocli.CommandLine.Option;
             "    kvctl ui",
             "  Use the same port each time:",
             "    kvctl ui --port 8080",
-            "  Reach that page from another computer, if this one is called server:",
+            "  Let a class watch on their own computers, if this one is 192.168.1.20 in the room:",
+            "    kvctl ui --share 192.168.1.20",
+            "  Reach your own page from another computer, if this one is called server:",
             "    ssh -L 8080:127.0.0.1:8080 server"
         })
 public final class UiCommand implements Callable<Integer> {
     private static final int PORT_MOST = 65_535;
+    private static final Pattern ADDRESS = Pattern.compile("(?:\\[([0-9a-fA-F:]+)]|([\\w.-]+))(?::(\\d{1,5}))?");
 
     private final Shell shell;
     private final Runner commands;
-    private PageServer server;
+    private Page page;
     private String served;
 
     @Option(
@@ -44,6 +47,14 @@ public final class UiCommand implements Callable<Integer> {
             defaultValue = "0",
             description = "Port of the page (default: any free one).")
     private int port;
+
+    @Option(
+            names = "--share",
+            paramLabel = "HOST[:PORT]",
+            description =
+                    "Also serve a page that others can watch but not click, at this address of your machine. It shows "
+                            + "no keys or values but those of lessons.")
+    private String share;
 
     /** @param commands run what is clicked */
     public UiCommand(Shell shell, Runner commands) {
@@ -56,58 +67,73 @@ public final class UiCommand implements Callable<Integer> {
         if (port < 0 || port > PORT_MOST) {
             throw UserException.usage("--port must be 1 to 65535, not " + port + ".", null);
         }
+        InetSocketAddress guests = share == null ? null : shared();
         shell.connection().map(); // Says what is wrong, if nobody answers.
         Target target = shell.connection().target();
-        boolean elsewhere = server != null && port != 0 && port != server.port();
-        if (server == null || elsewhere || !target.name().equals(served)) {
+        if (page == null
+                || port != 0 && port != page.own().port()
+                || !target.name().equals(served)) {
             close();
-            server = serve(target);
+            Settings settings = shell.settings().withCluster(target.name()).withFormat(Format.AUTO);
+            String kvctl = shell.settings().cluster() == null ? "kvctl" : "kvctl -c " + Words.quoted(target.name());
+            page = new Page(commands, settings, shell.console().env(), kvctl, port);
             served = target.name();
         }
-        print();
-        if (shell.isRepl()) {
-            return 0;
-        }
-        if (shell.console().outIsTty()) {
-            shell.note("Open this address in a browser. Ctrl-C ends the page.");
-        }
         try {
-            shell.pause(Long.MAX_VALUE);
+            print(page.own().address(), guests == null ? null : page.share(guests));
+            if (!shell.isRepl()) {
+                if (shell.console().outIsTty()) {
+                    shell.note("Open " + (guests == null ? "this" : "the first")
+                            + " address in a browser. Ctrl-C ends the page.");
+                }
+                shell.pause(Long.MAX_VALUE);
+            }
         } finally {
-            close();
+            if (!shell.isRepl()) {
+                close();
+            }
         }
         return 0;
     }
 
-    private PageServer serve(Target target) {
-        Map<String, String> env = shell.console().env();
-        Settings settings = shell.settings().withCluster(target.name()).withFormat(Format.AUTO);
-        LiveCluster cluster = new LiveCluster(() -> Target.find(env, settings));
-        try {
-            return new PageServer(port, cluster, new PageShell(commands, settings, env));
-        } catch (IOException e) {
-            cluster.close();
-            String hint = "without --port, kvctl finds a free one";
-            throw new UserException(
-                    ExitCode.CONFIG, "Can't serve on port " + port + ": " + e.getMessage() + ".", hint, e);
+    private InetSocketAddress shared() {
+        Matcher parts = ADDRESS.matcher(share);
+        int wanted = !parts.matches() ? -1 : parts.group(3) == null ? 0 : Integer.parseInt(parts.group(3));
+        InetSocketAddress address = wanted < 0 || wanted > PORT_MOST
+                ? null
+                : new InetSocketAddress(parts.group(1) == null ? parts.group(2) : parts.group(1), wanted);
+        if (address == null || address.isUnresolved() || address.getAddress().isAnyLocalAddress()) {
+            throw UserException.usage(
+                    "--share needs the name or address by which others reach this machine, not '" + share + "'.",
+                    "hostname -I lists its addresses");
         }
+        return address;
     }
 
-    private void print() {
+    /** @param shared null: there is no page for guests */
+    private void print(String address, String shared) {
         if (shell.settings().format() == Format.AUTO) {
-            shell.console().line(server.address());
-        } else {
+            shell.console().line(address);
+            if (shared != null) {
+                shell.console()
+                        .line(shared + (shell.console().outIsTty() ? "  (for others: they can only watch)" : ""));
+            }
+        } else if (shared == null) {
             try (Rows rows = shell.row("ui", Column.text("address"))) {
-                rows.row(server.address());
+                rows.row(address);
+            }
+        } else {
+            try (Rows rows = shell.row("ui", Column.text("address"), Column.text("shared"))) {
+                rows.row(address, shared);
             }
         }
         shell.console().flush();
     }
 
     private void close() {
-        if (server != null) {
-            server.close();
-            server = null;
+        if (page != null) {
+            page.close();
+            page = null;
         }
     }
 }

@@ -18,6 +18,7 @@ import kvctl.cli.shell.Position;
 import kvctl.cli.shell.Runner;
 import kvctl.cli.shell.Shell;
 import kvctl.cli.words.CommandReader;
+import kvctl.cli.words.CommandTable;
 import kvctl.cli.words.Tokenizer;
 import kvctl.text.ExitCode;
 import kvctl.text.FileError;
@@ -32,6 +33,9 @@ public final class Script {
     private final Manner manner;
     private final SentLines sent;
     private int firstFailure;
+
+    /** A failure that ends the script, unless it keeps going. */
+    private boolean hasFailed;
 
     /** How: go on after errors, show the lines, or only check them. */
     public record Manner(boolean keepGoing, boolean echo, boolean dryRun) {}
@@ -82,7 +86,7 @@ public final class Script {
 
     private boolean mayGoOn() {
         return !shell.isCancelled()
-                && (firstFailure == 0 || (manner.keepGoing() || manner.dryRun()) && !shell.isOutputClosed());
+                && (!hasFailed || (manner.keepGoing() || manner.dryRun()) && !shell.isOutputClosed());
     }
 
     /**
@@ -130,9 +134,12 @@ public final class Script {
     }
 
     private void failed(int code) {
-        if (code != 0 && firstFailure == 0) {
-            firstFailure = code;
-        }
+        failed(code, true);
+    }
+
+    private void failed(int code, boolean endsScript) {
+        hasFailed |= code != 0 && endsScript;
+        firstFailure = firstFailure == 0 ? code : firstFailure;
     }
 
     private static BufferedReader lines(InputStream in) {
@@ -181,8 +188,17 @@ public final class Script {
         }
         endSent();
         if (mayGoOn()) {
-            failed(runOne(position));
+            int code = runOne(position);
+            failed(code, code != 0 && !isLessonThatFailed(position, code));
         }
+    }
+
+    private static boolean isLessonThatFailed(Position position, int code) {
+        CommandTable.Row command =
+                CommandTable.of(CommandRun.own(position.parsed().words()));
+        return command != null
+                && command.isForClass()
+                && (code == ExitCode.EXPECTATION.code() || code == ExitCode.CONFLICT.code());
     }
 
     private int runOne(Position position) {

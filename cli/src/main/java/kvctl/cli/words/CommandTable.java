@@ -41,8 +41,8 @@ public final class CommandTable {
      * </pre>
      *
      * The class is one of {@code kvctl.cli}. The use is empty, or {@code page}: it may be run on the page of {@code ui}, too; {@code
-     * person}: it is for who sits at the prompt, so no recording has it; or {@code plain}: any format will do, as it has
-     * nothing to show.
+     * person}: it is for who sits at the prompt, so no recording has it; {@code class}: the same, and a script goes on if
+     * the cluster did not play along; or {@code plain}: any format will do, as it has nothing to show.
      */
     private static final String TABLE = """
             = start : clusters of this machine, and this command itself
@@ -111,6 +111,8 @@ public final class CommandTable {
             clog          breaks   fault.LinkCommand              page
             disk          breaks   fault.DiskCommand              page
             clock         breaks   fault.ClockCommand             page
+            campaign      changes  shards.Campaign                page   : elect election timeout
+            slow          breaks   fault.SlowCommand              page
             client        writes   data.ClientPlace
             faults        reads    fault.FaultsCommand
             heal          changes  fault.HealCommand              page
@@ -130,7 +132,7 @@ public final class CommandTable {
             bench         writes   bench.BenchCommand                    : benchmark
               compare     writes   bench.CompareCommand
             = learn : what Raft and less consistency do, shown on the running cluster
-            lesson        writes   lesson.LessonCommand           person
+            lesson        writes   lesson.LessonCommand           class
               > lesson : Learn Raft on this cluster: you guess, then it happens.
             demo          writes   verify.DemoCommand
             = nodes : nodes and shards that come, go and move
@@ -177,7 +179,7 @@ public final class CommandTable {
      *
      * @param name with the command before it if it stands below one: {@code cluster up}
      * @param type name of its class, as {@code data.Get}
-     * @param use {@code page}, {@code person}, {@code plain} or nothing
+     * @param use {@code page}, {@code person}, {@code class}, {@code plain} or nothing
      * @param elsewhere what other tools call it
      * @param elsewhereBelow what they call it where the first of its two words has been typed
      */
@@ -190,7 +192,12 @@ public final class CommandTable {
 
         /** It shows something to who sits there, or asks. */
         public boolean isForPerson() {
-            return use.equals("person");
+            return use.equals("person") || isForClass();
+        }
+
+        /** An audience is waiting for the next line of the script, whatever came of this one. */
+        public boolean isForClass() {
+            return use.equals("class");
         }
 
         /** What it has done is told in rows, which have no raw form; and then it is too late to refuse that. */

@@ -40,7 +40,8 @@ public final class NodeLauncher {
     private static final int FEW_PROCESSORS = 4;
 
     /** Most of what a start runs a few hundred times is never run again, and not worth compiling. */
-    private static final List<String> ONE_COMPILER = List.of("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=2");
+    private static final List<String> ONE_COMPILER =
+            List.of("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=2");
 
     private final ClusterDir dir;
     private final Launch launch;
@@ -59,7 +60,8 @@ public final class NodeLauncher {
         words.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         words.addAll(node.settings().jvmFlags());
         // Only the second compiler uses the processor's instructions for ciphers.
-        if (Runtime.getRuntime().availableProcessors() <= FEW_PROCESSORS && topology.service().tls().isEmpty()) {
+        if (Runtime.getRuntime().availableProcessors() <= FEW_PROCESSORS
+                && topology.service().tls().isEmpty()) {
             words.addAll(ONE_COMPILER);
         }
         if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(HEAP))) {

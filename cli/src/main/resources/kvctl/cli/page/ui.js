@@ -1,52 +1,49 @@
-import {current, goToNow, isPast, slowed, takeMap, takeMoment, takeNews, trouble, whenChosen} from './picture.js';
+import {source} from './feed.js';
+import {teach} from './lesson.js';
+import {current, goTo, isPast, whenChosen} from './picture.js';
 
-/** The page of 'kvctl ui': what all nodes say, and the commands for what is clicked. */
+/** What the owner of the page can do: commands for what is clicked or typed, and lessons. */
 const $ = id => document.getElementById(id);
+let lessons = [];
 let value = 1;
 
-const source = new EventSource('events');
-source.addEventListener('map', event => {
-  const map = JSON.parse(event.data);
-  takeMap(map);
-  $('cluster').textContent = map.cluster;
-  document.title = `${map.cluster} – kvctl`;
+document.body.classList.add('own');
+source.addEventListener('prefix', event => {
+  document.body.dataset.prefix = JSON.parse(event.data);
 });
-source.addEventListener('news', event => takeNews(JSON.parse(event.data)));
-source.addEventListener('moment', event => {
-  takeMoment(event.data);
-  $('slow').setAttribute('aria-pressed', slowed(current().moment).length > 0);
-  $('mend').hidden = !isBroken(current().moment);
-  for (const id of ['put', 'append']) {
-    $(id).hidden = !sampleKey();
-  }
-  if (!$('line').value && !$('line').matches(':focus')) {
-    $('line').placeholder = 'click a node or a link, or type here · ?: help';
-  }
+source.addEventListener('lessons', event => {
+  lessons = JSON.parse(event.data);
 });
-source.addEventListener('broken', event => trouble(`The picture is frozen: ${JSON.parse(event.data)}`));
-source.onerror = () => trouble("'kvctl ui' does not respond: is it still running?");
+source.addEventListener('moment', () => {
+  const {moment} = current();
+  $('slow').setAttribute('aria-pressed', moment.slow > 1);
+  $('slow').textContent = `${moment.slow > 1 ? moment.slow : 10}× slower`;
+  $('mend').hidden = !isBroken(moment);
+  $('put').hidden = $('append').hidden = !sampleKey();
+});
 
-whenChosen(openMenu);
+async function post(path, body) {
+  try {
+    return await (await fetch(path, {method: 'POST', body})).json();
+  } catch (error) {
+    return {code: 1, err: "'kvctl ui' does not respond"};
+  }
+}
 
-async function run(...lines) {
-  closeMenu();
+/** A command acts on the cluster as it is now, so the picture goes there, too. */
+async function run(line) {
+  const shown = `${document.body.dataset.prefix} ${line.replace(/^kvctl (-c \S+ )?/, '')}`;
   const said = $('said');
-  $('line').value = lines.join('; ');
+  closeMenu();
+  goTo(-1);
+  $('ran').textContent = shown;
   said.className = '';
   said.textContent = '…';
-  for (const line of lines) {
-    let answer;
-    try {
-      answer = await (await fetch('run', {method: 'POST', body: line})).json();
-    } catch (error) {
-      answer = {code: 1, err: "'kvctl ui' does not respond"};
-    }
+  const answer = await post('run', line);
+  if ($('ran').textContent === shown) {
     said.className = answer.code ? 'bad' : '';
     said.textContent = answer.code ? answer.err.split('\n')[0] : answer.out ?? 'done';
     said.title = answer.err;
-    if (answer.code) {
-      return;
-    }
   }
 }
 
@@ -56,7 +53,7 @@ $('shell').onsubmit = event => {
   if (line) {
     run(line);
     $('line').value = '';
-    $('line').placeholder = line;
+    $('line').blur();
   }
 };
 
@@ -65,6 +62,7 @@ function isBroken({faults, nodes}) {
   return faults.length > 0 || nodes.some(node => !['up', 'older'].includes(node.state));
 }
 $('mend').onclick = () => run('mend');
+$('slow').onclick = () => run(current()?.moment.slow > 1 ? 'slow off' : 'slow');
 
 /** A key that the shown group has, or any group. */
 function sampleKey() {
@@ -81,41 +79,44 @@ function write(verb) {
 $('put').onclick = () => write('put');
 $('append').onclick = () => write('append');
 
-$('slow').onclick = () => {
-  const faults = current() ? slowed(current().moment) : [];
-  if (faults.length) {
-    run(`heal ${faults.join(' ')}`);
-  } else {
-    run('clock all rate 0.1', 'delay all 150ms');
-  }
-};
+// --- lessons ---
 
-function openMenu(element, what) {
-  const items = isPast() ? [['Go to now']] : what.node ? ofNode(what.node) : ofLink(what);
+const tell = line => post('lesson', line);
+teach({tell, after: name => lessons[lessons.findIndex(each => each.name === name) + 1]?.name});
+$('leave').onclick = () => tell('end');
+$('lessons').onclick = () => openMenu($('lessons'), lessons.map(({name, title}) => [title, name, () => {
+  closeMenu();
+  $('lessons').blur();
+  tell(`begin ${name}`);
+}]));
+
+// --- menus ---
+
+whenChosen((element, what) => {
+  const commands = what.node ? ofNode(what.node) : ofLink(what);
+  openMenu(element, isPast() ? [['Go to now', 'this is the past', () => (closeMenu(), goTo(-1))]] : commands.map(([label, line]) => [label, line, () => run(line)]));
+});
+
+/** @param items each [label, remark, what a click does] */
+function openMenu(element, items) {
   const menu = $('menu');
-  menu.replaceChildren(...items.map(([label, line]) => {
-    const item = document.createElement('button');
-    const code = document.createElement('code');
-    code.textContent = line ?? 'this is the past';
-    item.role = 'menuitem';
-    item.append(label, code);
-    item.onclick = () => line ? run(line) : (closeMenu(), goToNow());
+  menu.replaceChildren(...items.map(([label, remark, onclick]) => {
+    const item = Object.assign(document.createElement('button'), {role: 'menuitem', onclick});
+    item.append(label, Object.assign(document.createElement('code'), {textContent: remark}));
     return item;
   }));
   menu.hidden = false;
   const box = element.getBoundingClientRect();
-  const left = Math.min(innerWidth - menu.offsetWidth - 8, Math.max(8, box.x + box.width / 2 - menu.offsetWidth / 2));
-  menu.style.left = `${left}px`;
-  menu.style.top = `${Math.min(innerHeight - menu.offsetHeight - 8, box.y + box.height / 2 + 12)}px`;
+  menu.style.left = `${Math.max(8, Math.min(innerWidth - menu.offsetWidth - 8, box.x + box.width / 2 - menu.offsetWidth / 2))}px`;
+  menu.style.top = `${Math.max(0, Math.min(innerHeight - menu.offsetHeight - 8, box.y + box.height / 2 + 12))}px`;
   menu.firstElementChild.focus();
   menu.opener = element;
 }
 
 function ofNode({id, name, state, replica}) {
   const {map, moment, shown} = current();
-  const slow = slowed(moment); // Has a button of its own.
-  const faults = moment.faults.filter(fault => !slow.includes(fault.id) && fault.rules.some(text => text.match(/\d+/g)?.includes(String(id))))
-    .map(fault => fault.id);
+  const concerns = rule => rule.split(' ')[1].split('>').includes(String(id));
+  const faults = moment.faults.filter(fault => fault.rules.some(concerns)).map(fault => fault.id);
   const heal = faults.length ? [['Heal', `heal ${faults.join(' ')}`]] : [];
   if (state === 'paused') {
     return [['Resume', `resume ${name}`], ['Kill', `kill ${name}`]];
@@ -123,8 +124,8 @@ function ofNode({id, name, state, replica}) {
   if (['killed', 'stopped', 'died', 'new', 'down'].includes(state)) {
     return [['Start', `start ${name}`]];
   }
-  const group = map.groups.find(each => each.id === shown);
-  const lead = group && replica?.role === 'follower' ? [['Make it leader', `transfer ${group.name} ${name}`]] : [];
+  const group = map.groups.find(each => each.id === shown)?.name;
+  const lead = replica?.role === 'follower' ? [['Stand for election', `campaign ${group} ${name}`], ['Make it leader', `transfer ${group} ${name}`]] : [];
   return [...heal, ...lead, ['Cut off', `isolate ${name}`], ['Pause', `pause ${name}`], ['Kill', `kill ${name}`]];
 }
 
@@ -137,7 +138,11 @@ function closeMenu() {
   const menu = $('menu');
   if (!menu.hidden) {
     menu.hidden = true;
-    menu.opener?.focus();
+    if (document.body.classList.contains('teaching')) { // Enter is for the next step there.
+      document.activeElement.blur();
+    } else {
+      menu.opener?.focus();
+    }
   }
 }
 
@@ -149,26 +154,25 @@ addEventListener('pointerdown', event => {
 
 addEventListener('keydown', event => {
   const menu = $('menu');
-  if (event.key === 'Escape') {
+  if (event.key === 'Escape' || event.key === ' ' && !menu.hidden) {
     closeMenu();
+    $('line').blur();
   } else if (!menu.hidden && (event.key === 'ArrowDown' || event.key === 'ArrowUp')) {
     const items = [...menu.children];
     const next = items.indexOf(document.activeElement) + (event.key === 'ArrowDown' ? 1 : -1);
     items.at(next % items.length).focus();
     event.preventDefault();
-  } else if (!menu.hidden && event.key === ' ') { // Freezes the picture, as everywhere.
-    closeMenu();
-    $('pause').click();
-    event.preventDefault();
-  } else if (event.target.matches?.('input') || event.ctrlKey || event.metaKey || event.altKey || $('help').open) {
+  } else if (event.target === $('line') || event.ctrlKey || event.metaKey || event.altKey || $('help').open) {
     return;
   } else if (event.key === '?') {
     $('help').showModal();
     event.preventDefault();
-  } else if (event.key === 'w') {
+  } else if (event.key === 'w' && !isPast()) {
     write('put');
     event.preventDefault();
-  } else if (/^[a-z]$/i.test(event.key)) {
-    $('line').select(); // The letter takes the place of what a click has left there.
+  } else if (/^[a-z]$/i.test(event.key) && !document.body.classList.contains('teaching')) {
+    closeMenu();
+    goTo(-1);
+    $('line').focus();
   }
 });

@@ -14,6 +14,8 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import kvctl.ClassBudget;
+import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -23,8 +25,11 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Every lesson runs to its end on a cluster as people start it, one after the other. */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
+@ClassBudget.Costs(seconds = 60, because = "it gives the lecture to three nodes and to five")
 final class LessonIT {
     private static final Pattern COPIES = Pattern.compile("(?m)^kvctl_snapshots_received_total (\\d+)$");
+
+    private static final Path LECTURE = Path.of("../examples/lecture.kv");
 
     private Kvctl kvctl;
 
@@ -55,7 +60,7 @@ final class LessonIT {
         while (ended.out().contains("The answer is ")) { // The command had ended before the signal came.
             ended = interrupted();
         }
-        assertThat(ended.fails(130).out()).doesNotContain("A leader needs two of three votes");
+        assertThat(ended.fails(130).out()).doesNotContain("A leader needs two of three");
         assertThat(kvctl.run("cluster", "status", "--no-header").succeeds().out())
                 .doesNotContain("killed");
         assertThat(kvctl.run("faults", "--no-header").succeeds().out()).isEmpty();
@@ -78,9 +83,9 @@ final class LessonIT {
     }
 
     /** Copies that the nodes have got from their leaders since they were started. */
-    private long copies() throws Exception {
+    private static long copies(ClusterDir cluster) throws Exception {
         long all = 0;
-        for (Endpoints.Node node : kvctl.cluster("demo").endpoints().nodes()) {
+        for (Endpoints.Node node : cluster.endpoints().nodes()) {
             HttpRequest request = HttpRequest.newBuilder(URI.create("http://" + node.address() + "/metrics"))
                     .build();
             String metrics = HttpClient.newHttpClient()
@@ -94,24 +99,59 @@ final class LessonIT {
     }
 
     @Test
-    void eachGoesAsItSays() throws Exception {
-        kvctl.run("join", "g2", "n1", "n2", "n3", "--wait").succeeds(); // One lesson moves shards there.
-        long before = copies();
-        kvctl.run("lesson", "behind", "--auto").succeeds();
-        assertThat(copies()).as("as the lesson says").isGreaterThan(before);
-        Path lecture = Path.of("../examples/lecture.kv");
+    void theLectureHasEveryLessonInItsOrder() throws Exception {
         assertThat(kvctl.run("lesson", "--no-header").succeeds().out().lines().map(line -> line.split("\t")[0]))
-                .containsExactlyInAnyOrderElementsOf(Files.readAllLines(lecture).stream()
-                        .filter(line -> line.startsWith("lesson "))
-                        .map(line -> line.substring("lesson ".length()))
-                        .toList());
-        String told = kvctl.run("-f", lecture.toString()).succeeds().out();
-        assertThat(told).doesNotContain("{", "Not quite");
-        assertThat(Pattern.compile("\nThe answer is [123]: ").matcher(told).results())
-                .as("one for each question")
-                .hasSize(14);
+                .containsExactlyElementsOf(lessons());
+    }
+
+    private static List<String> lessons() throws Exception {
+        return Files.readAllLines(LECTURE).stream()
+                .filter(line -> line.startsWith("lesson "))
+                .map(line -> line.substring("lesson ".length()))
+                .toList();
+    }
+
+    /** The size of the group means nothing to 'behind', which takes longest. */
+    @Test
+    void eachGoesAsItSaysOnThreeNodesInTwoGroups() throws Exception {
+        kvctl.run("join", "g2", "n1", "n2", "n3", "--wait").succeeds();
+        for (String lesson : lessons()) {
+            if (!lesson.equals("behind")) {
+                assertThat(kvctl.run("lesson", lesson, "--auto").succeeds().out())
+                        .doesNotContain("{")
+                        .contains("\nThe answer is ");
+            }
+        }
         kvctl.run("leave", "g2", "--wait").succeeds();
         assertThat(kvctl.run("keys").succeeds().out().lines()).allMatch(key -> key.startsWith("check:"));
         assertThat(kvctl.run("faults", "--no-header").succeeds().out()).isEmpty();
+    }
+
+    @Test
+    void theLectureGoesThroughOnFiveNodesInSlowMotionWithAFaultAndAPausedNodeLeftOver(@TempDir Path temp)
+            throws Exception {
+        Kvctl teacher = new Kvctl(temp.resolve("home"));
+        try {
+            String five = Pattern.compile("port: 730(\\d)")
+                    .matcher(Files.readString(LECTURE.resolveSibling("class.yaml")))
+                    .replaceAll(port -> "port: " + (teacher.basePort() + Integer.parseInt(port.group(1))));
+            teacher.up("-f", Files.writeString(temp.resolve("class.yaml"), five).toString());
+            teacher.run("-e", "slow", "-e", "cut n1-n2", "-e", "pause n3").succeeds();
+            String told = teacher.run("-f", LECTURE.toString()).succeeds().out();
+            assertThat(told).startsWith("The cluster is not ready for a lesson: n3 does not respond. It is set right");
+            assertThat(told).doesNotContain("{", "Not quite").containsOnlyOnce("not ready for a lesson");
+            assertThat(Pattern.compile("\nThe answer is [123]: ").matcher(told).results())
+                    .as("one for each question")
+                    .hasSize(20);
+            assertThat(copies(teacher.cluster("class"))).as("as 'behind' says").isPositive();
+            assertThat(teacher.run("faults", "--no-header").succeeds().out().lines())
+                    .as("the teacher's slow motion stays")
+                    .singleElement()
+                    .asString()
+                    .startsWith("slow\tslow 10\t");
+            assertThat(teacher.run("query", "--no-header").succeeds().out()).contains("g1\t1\tn1 n2 n3 n4 n5\t16\t");
+        } finally {
+            teacher.cleanUp();
+        }
     }
 }

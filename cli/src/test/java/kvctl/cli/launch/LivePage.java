@@ -27,7 +27,7 @@ import kvctl.cli.print.Json;
 import kvctl.cluster.local.ProcessRef;
 
 /** A page in a real browser that is looked at and clicked while it lives, by the browser's protocol for tools. */
-final class LivePage implements AutoCloseable {
+public final class LivePage implements AutoCloseable {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
     private static final Pattern SOCKET = Pattern.compile("\"webSocketDebuggerUrl\": *\"(ws:[^\"]*/page/[^\"]*)\"");
     private static final Pattern VALUE = Pattern.compile("\"value\":\"([A-Za-z0-9+/=]*)\"");
@@ -48,7 +48,7 @@ final class LivePage implements AutoCloseable {
     }
 
     /** Null: none is installed. */
-    static String browser() {
+    public static String browser() {
         for (String name : List.of("chromium", "chromium-browser", "google-chrome")) {
             for (String folder : System.getenv("PATH").split(":")) {
                 if (Files.isExecutable(Path.of(folder, name))) {
@@ -60,7 +60,7 @@ final class LivePage implements AutoCloseable {
     }
 
     /** @param directory for what the browser writes down */
-    static LivePage open(Path directory, String url) throws Exception {
+    public static LivePage open(Path directory, String url) throws Exception {
         List<String> command = new ArrayList<>(List.of(browser(), "--headless", "--disable-gpu", "--disable-quic"));
         command.addAll(List.of("--no-first-run", "--disable-background-networking", "--disable-component-update"));
         command.addAll(List.of("--disable-sync", "--window-size=1280,720", "--remote-debugging-port=0"));
@@ -124,17 +124,19 @@ final class LivePage implements AutoCloseable {
     }
 
     /** What an expression in the page is now, as text. */
-    String ask(String expression) {
+    public String ask(String expression) {
         // In letters that no JSON has to encode.
-        String encoded = "btoa(unescape(encodeURIComponent(String(" + expression + "))))";
-        String answer = call("Runtime.evaluate", "{\"expression\":" + new Json().text(encoded) + "}");
+        String encoded =
+                "Promise.resolve(" + expression + ").then(it => btoa(unescape(encodeURIComponent(String(it)))))";
+        String answer =
+                call("Runtime.evaluate", "{\"awaitPromise\":true,\"expression\":" + new Json().text(encoded) + "}");
         Matcher value = VALUE.matcher(answer);
         assertThat(value.find()).as("%s: %s", expression, answer).isTrue();
         return new String(Base64.getDecoder().decode(value.group(1)), UTF_8);
     }
 
     /** Waits until an expression is this. */
-    void until(String expression, String expected) {
+    public void until(String expression, String expected) {
         await(expression)
                 .atMost(PATIENCE)
                 .pollInterval(Duration.ofMillis(50))
@@ -151,6 +153,15 @@ final class LivePage implements AutoCloseable {
             String at = "{\"type\":\"%s\",\"x\":%s,\"y\":%s,\"button\":\"left\",\"clickCount\":1}";
             call("Input.dispatchMouseEvent", at.formatted(kind, place[0], place[1]));
         }
+    }
+
+    void open(String url) {
+        call("Page.navigate", "{\"url\":" + new Json().text(url) + "}");
+    }
+
+    void resize(int width, int height) {
+        String size = "{\"width\":%d,\"height\":%d,\"deviceScaleFactor\":1,\"mobile\":false}";
+        call("Emulation.setDeviceMetricsOverride", size.formatted(width, height));
     }
 
     /** What it looks like, as WebP. */

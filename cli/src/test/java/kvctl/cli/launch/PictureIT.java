@@ -30,6 +30,7 @@ final class PictureIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
     private static final String LEADER = "document.querySelector('.figure.leads text.in')?.textContent";
     private static final String STATE = "document.getElementById('state')?.textContent";
+    private static final String RAN = "document.getElementById('ran').textContent";
     private static final String ALL_SERVE = "g1 is available · survives 1 more failure";
 
     @TempDir
@@ -48,12 +49,12 @@ final class PictureIT {
     }
 
     @Test
-    void aClickKillsALeaderAndCutsALinkAndAPutArrivesInThreeLogs() throws Exception {
+    void thePageBreaksAndMendsByClicksGivesALessonAndIsSharedAndSaved() throws Exception {
         assumeTrue(LivePage.browser() != null, "no browser is installed (Debian: apt-get install chromium)");
         Kvctl shared = SharedCluster.take();
-        Kvctl.Running ui = shared.start("ui");
-        await().atMost(PATIENCE).until(() -> Files.size(ui.out()) > 0);
-        String address = Files.readString(ui.out()).strip();
+        Kvctl.Running ui = shared.start("ui", "--share", "127.0.0.1");
+        await().atMost(PATIENCE).until(() -> Files.readAllLines(ui.out()).size() == 2);
+        String address = Files.readAllLines(ui.out()).get(0);
         Path profile = Files.createDirectories(temp.resolve("profile"));
         try (LivePage page = LivePage.open(profile, address)) {
             String old = leader(page);
@@ -80,13 +81,78 @@ final class PictureIT {
             page.click("document.getElementById('put')");
             page.until(entries + ".filter(each => each.dataset.index > " + before + ").length >= 3", "true");
             awaitDone(page, "put");
-            assertThat(shared.run("get", page.ask("document.getElementById('line').value.split(' ')[1]"))
-                            .out())
+            assertThat(shared.run("get", page.ask(RAN + ".split(' ')[2]")).out())
                     .isEqualTo("1");
+            page.until(holding("key1=1") + ".length", "3");
+
+            aLessonSurvivesAClickAndSaysWhyWhenItCannotGoOn(page);
+            halfAScreenHasTheLogsBelowTheNodesInTheSameSize(page);
+            String saved = page.ask("import('./save.js').then(script => script.savedPage())");
+            guestsSeeNoKeysButThoseOfLessonsAndNoButtons(
+                    page, Files.readAllLines(ui.out()).get(1));
+            ui.process().destroy();
+            page.open(Files.writeString(temp.resolve("minute.html"), saved)
+                    .toUri()
+                    .toString());
+            page.until("document.title", "demo, a saved minute – kvctl");
+            page.until("document.querySelectorAll('.figure').length", "3");
         } finally {
             ui.process().destroy();
             SharedCluster.giveBack();
         }
+    }
+
+    private static String holding(String text) {
+        return "[...document.querySelectorAll('.entry .holds')].filter(each => each.textContent === '" + text + "')";
+    }
+
+    private static String button(String within, String label) {
+        return "[...document.querySelectorAll('" + within
+                + " button:enabled')].find(each => each.textContent.includes('" + label + "'))";
+    }
+
+    private static void aLessonSurvivesAClickAndSaysWhyWhenItCannotGoOn(LivePage page) {
+        String said = "document.querySelector('#lesson p').textContent.trim()";
+        page.click("document.getElementById('lessons')");
+        page.click(button("#menu", "A lost answer"));
+        page.click(button("#choices", "Next"));
+        page.click("document.getElementById('slow')");
+        awaitDone(page, "slow");
+        page.click(button("#choices", "2  xx"));
+        page.until(said + ".split('.')[0]", "Not quite");
+        page.until("document.querySelector('#choices .right').textContent", "1  x");
+        page.until(holding("lesson+=x") + ".length", "6");
+        page.click(button("#choices", "Next"));
+        assertThat(page.ask("fetch('run', {method: 'POST', body: 'put lesson other'}).then(answer => answer.ok)"))
+                .isEqualTo("true");
+        page.click(button("#choices", "2  xx"));
+        page.until(said, "The cluster did not behave as this lesson expects: 'get lesson' printed 'otherx', not 'xx'.");
+        page.until("!!" + button("#choices", "Next lesson"), "true");
+        page.click("document.getElementById('leave')");
+        page.until("document.getElementById('lesson').hidden", "true");
+        page.until("document.getElementById('slow').ariaPressed", "true");
+    }
+
+    private static void halfAScreenHasTheLogsBelowTheNodesInTheSameSize(LivePage page) {
+        String box = "document.querySelector('%s').getBoundingClientRect()";
+        String size = "Math.round(" + box.formatted(".entry .holds") + ".height)";
+        String isBelow = box.formatted(".entry") + ".top > " + box.formatted(".figure") + ".bottom";
+        page.resize(1280, 720);
+        page.until("document.documentElement.style.fontSize", "16px");
+        page.until("document.getElementById('drawing').getAttribute('viewBox')", "0 58 1280 618");
+        String whole = page.ask(size);
+        page.resize(640, 720);
+        page.until(isBelow, "true");
+        page.until(size, whole);
+        page.resize(1280, 720);
+    }
+
+    private static void guestsSeeNoKeysButThoseOfLessonsAndNoButtons(LivePage page, String address) {
+        page.open(address);
+        page.until("location.href + ' ' + !!document.querySelector('.entry .holds')", address + " true");
+        assertThat(page.ask("document.getElementById('slow').offsetWidth")).isEqualTo("0");
+        String texts = page.ask("import('./picture.js').then(it => Object.values(it.current().moment.entries))");
+        assertThat(texts).contains("lesson+=x").doesNotContain("key1");
     }
 
     /** Name of the one that the page shows as such; there may be none for a moment. */
@@ -104,14 +170,13 @@ final class PictureIT {
 
     private static void choose(LivePage page, String element, String label) {
         page.click(element);
-        page.click("[...document.querySelectorAll('#menu button')].find(each => each.textContent.startsWith('" + label
-                + "'))");
+        page.click(button("#menu", label));
     }
 
     /** The page has run a line that begins so, and it went well. */
     private static void awaitDone(LivePage page, String verb) {
         String said = "document.getElementById('said').textContent";
-        page.until("document.getElementById('line').value.split(' ')[0] + ': ' + " + said, verb + ": done");
+        page.until(RAN + ".split(' ')[1] + ': ' + " + said, verb + ": done");
     }
 
     /** A leader knows how far the others are; each other one has a page of its own, which a click opens. */
@@ -219,6 +284,7 @@ final class PictureIT {
         await().atMost(PATIENCE)
                 .untilAsserted(
                         () -> assertThat(log(shared)).contains("\topen\n").doesNotContain("overwritten"));
+        assertThat(shared.run("log", "g1", "--contents").succeeds().out()).contains("\topen\ta=2\n");
         shared.run("heal", "f1").succeeds();
         await().atMost(PATIENCE).until(() -> log(shared).contains("\toverwritten\n"));
         shared.run("heal").succeeds();

@@ -41,6 +41,7 @@ final class ReadmeIT {
             entry("kvctl cluster up -f examples/nine-nodes.yaml", "ExamplesIT does it"),
             entry("kvctl cluster down nine-nodes", "was not started, see above"),
             entry("kvctl -f examples/tour.kv", "ExamplesIT does it"),
+            entry("kvctl cluster up -f examples/class.yaml", "LessonIT does it"),
             entry("kvctl -f examples/lecture.kv", "waits for answers; LessonIT gives them"),
             entry("kvctl -c db1:7101", "db1 is another machine"),
             entry("docker", "ComposeIT does it"),

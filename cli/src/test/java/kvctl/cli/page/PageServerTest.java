@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.URI;
 import java.nio.file.Path;
@@ -13,10 +14,8 @@ import java.util.Map;
 import kvctl.cli.Commands;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
-import kvctl.cli.live.LiveCluster;
 import kvctl.cli.shell.Settings;
 import kvctl.cli.shell.Shell;
-import kvctl.cli.shell.Target;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -27,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(600)
 class PageServerTest {
     private final FakeNode node = new FakeNode();
-    private PageServer server;
+    private Page server;
     private URI address;
 
     @TempDir
@@ -39,9 +38,8 @@ class PageServerTest {
                 Map.of("KVCTL_CLUSTER", node.address(), "KVCTL_HOME", home.toString(), "KVCTL_TIMEOUT", "20s");
         Settings settings = Settings.of(env);
         Commands commands = new Commands(new Shell(new TestConsole().console(), settings));
-        LiveCluster cluster = new LiveCluster(() -> Target.find(env, settings));
-        server = new PageServer(0, cluster, new PageShell(commands, settings, env));
-        address = URI.create(server.address());
+        server = new Page(commands, settings, env, "kvctl", 0);
+        address = URI.create(server.own().address());
     }
 
     @AfterEach
@@ -111,6 +109,20 @@ class PageServerTest {
         assertThat(answer("POST", run, "get a \\| cat")).contains("\"code\":2").contains("only in a terminal");
         assertThat(answer("POST", run, "repl")).contains("\"code\":2").contains("in a terminal: kvctl repl");
         assertThat(answer("POST", run, "x".repeat(70_000))).startsWith("HTTP/1.1 413");
+    }
+
+    @Test
+    void guestsHaveAnAddressOfTheirOwnAndCanRunNothing() throws IOException {
+        String own = address.getPath();
+        address = URI.create(server.share(new InetSocketAddress("127.0.0.1", 0)));
+        String path = address.getPath();
+        assertThat(answer("GET", path, "", "Host: teacher:" + address.getPort()))
+                .startsWith("HTTP/1.1 200");
+        assertThat(answer("GET", path.substring(0, path.length() - 1), "")).contains("Location: " + path);
+        assertThat(answer("GET", path + "ui.js", "")).doesNotContain("'POST'");
+        assertThat(answer("POST", path + "run", "put a 1")).startsWith("HTTP/1.1 404");
+        assertThat(answer("POST", path + "lesson", "begin crash")).startsWith("HTTP/1.1 404");
+        assertThat(answer("POST", own + "run", "put a 1")).startsWith("HTTP/1.1 403");
     }
 
     @Test

@@ -1,10 +1,9 @@
 import {Layer, count, fly, short, termClass, width} from './drawing.js';
 
 /** One group: who leads, and which entries count. */
-const STAGE = {x: 280, top: 122};
-const ROWS = {top: 120, height: 232};
 const BOX = 56;
-const GONE = new Set(['killed', 'stopped', 'died', 'new', 'down', 'paused', 'silent']);
+const WIDEST_BOX = 136;
+const GONE = new Set(['killed', 'stopped', 'died', 'new', 'down', 'paused', 'silent', 'starting']);
 
 export class Group {
   constructor(svg, choose) {
@@ -25,7 +24,7 @@ export class Group {
   }
 
   draw(scene) {
-    this.places = places(scene.members.length);
+    this.places = places(scene.members.length, scene.room);
     this.links.draw(layer => this.#links(layer, scene));
     this.nodes.draw(layer => scene.members.forEach((node, i) => this.#node(layer, scene, node, this.places[i])));
     this.logs.draw(layer => this.#logs(layer, scene));
@@ -91,116 +90,135 @@ export class Group {
     }
     const size = Math.max(16, Math.min(21, Math.floor(21 * (2 * r - 20) / width(node.name, 21, 700))));
     put('text', {class: 'in strong middle', x, y: y - 2, style: `font-size:${size}px`}, short(node.name, 2 * r - 10, size, 700));
-    put('text', {id: 'term', class: 'in middle', x, y: y + (r < 46 ? 18 : 22), style: `font-size:${r < 46 ? 16 : 17}px`}, gone ? node.state : replica ? `term ${replica.term}` : '');
+    put('text', {id: 'term', class: 'in middle', x, y: y + (r < 46 ? 18 : 22), style: `font-size:${r < 46 ? 16 : 17}px`}, gone ? node.state : replica ? `${r < 37 && replica.term > 9 ? 't' : 'term '}${replica.term}` : '');
     put('title', {}, node.name);
-    const room = place.room;
-    const above = place.above;
     const lines = scene.members.length > 5 ? [role] : [role, detail];
     lines.forEach((text, i) => {
-      const offset = above ? -r - 17 - (lines.length - 1 - i) * 21 : r + 32 + i * 21;
-      put('text', {id: `line${i}`, class: i ? 'soft middle over' : 'strong middle over', x: place.label, y: y + offset},
-        short(text, room, i ? 16 : 17, i ? 400 : 700));
+      const offset = place.side ? (place.isLowest ? 22 : 6) + (i - (lines.length - 1) / 2) * 20 : place.above ? -r - 17 - (lines.length - 1 - i) * 21 : r + 32 + i * 21;
+      const anchor = ['end', 'middle', ''][place.side + 1];
+      put('text', {id: `line${i}`, class: `${i ? 'soft' : 'strong'} ${anchor} over`, x: x + place.side * (r + 14), y: y + offset},
+        short(text, place.room, i ? 16 : 17, i ? 400 : 700));
     });
   }
 
   // --- logs ---
 
   #logs(layer, scene) {
-    const members = scene.members;
-    const step = Math.min(78, ROWS.height / members.length);
-    const height = Math.min(48, step - 6);
-    const names = Math.min(170, Math.max(86, ...members.map(node => width(node.name, 18, 700)))) + 14;
-    const columns = Math.floor((1256 - 590 - names) / BOX);
-    const x0 = 590 + names;
-    this.#scroll(scene, columns);
-    layer.put('title', 'text', {class: 'strong', x: 590, y: 98, style: 'font-size:18px'}, 'Logs');
-    const digits = String(this.first + columns).length;
-    const every = digits < 5 ? 1 : digits < 9 ? 2 : 3;
-    for (let i = 0; i < columns; i += every) {
-      layer.put(`index${i}`, 'text', {class: 'soft middle', x: x0 + i * BOX + BOX / 2 - 1, y: 98}, this.first + i);
-    }
+    const {members, room: {logs, right}} = scene;
+    const height = Math.min(52, logs.step - 4);
+    const names = Math.min(170, Math.max(44, ...members.map(node => width(node.name, 18, 700)))) + 14;
+    const hasTexts = height >= 38 && !scene.busy;
+    const textOf = (replica, index) => hasTexts && holds(replica, index) ? scene.textOf(index, termAt(replica.terms, index)) : undefined;
+    const columns = this.#columns(scene, logs.x + names, right, index =>
+      Math.min(WIDEST_BOX, Math.max(BOX, ...members.map(node => width(textOf(node.replica, index) ?? '', 16) + 14))));
+    layer.put('title', 'text', {class: 'strong', x: logs.x, y: logs.y, style: 'font-size:18px'}, 'Logs');
+    let free = 0;
+    columns.forEach((column, i) => {
+      const half = width(String(column.index), 16) / 2 + 6;
+      const middle = column.x + column.width / 2 - 1;
+      if (middle - half >= free) {
+        layer.put(`index${i}`, 'text', {class: 'soft middle', x: middle, y: logs.y}, column.index);
+        free = middle + half;
+      }
+    });
     let lost = false; // without words beside it
     members.forEach((node, row) => {
-      const y = ROWS.top + row * step;
-      layer.put(`name${node.id}`, 'text', {class: 'strong', x: 590, y: y + height / 2 + 6, style: 'font-size:18px'},
+      const y = logs.y + 12 + row * logs.step;
+      layer.put(`name${node.id}`, 'text', {class: 'strong', x: logs.x, y: y + height / 2 + 6, style: 'font-size:18px'},
         short(node.name, names - 10, 18, 700));
-      const at = {x: x0, y, height, columns, row};
-      lost = this.#row(layer, scene, node, at) || lost;
+      lost = this.#row(layer, node, {scene, y, height, columns, textOf}) || lost;
     });
-    this.#legend(layer, lost);
-  }
-
-  /** Stays where it is as long as the newest entries are in it. */
-  #scroll(scene, columns) {
-    const ends = scene.members.filter(node => node.replica && !GONE.has(node.state)).map(node => node.replica.last);
-    const newest = ends.length ? Math.max(...ends) : 0;
-    this.newest = newest;
-    if (scene.busy && scene.leader) { // Nodes are not asked at the same moment: what all that follow have is shown.
-      const together = scene.members.filter(node => !GONE.has(node.state) && node.replica?.leader === scene.leader.id);
-      this.first = Math.max(1, Math.min(...together.map(node => node.replica.last)) - columns + 1);
-    } else if (newest > this.first + columns - 1 || newest < this.first) {
-      this.first = Math.max(1, newest - columns + 4);
+    if (logs.legend) {
+      this.#legend(layer, logs, lost);
     }
   }
 
-  #row(layer, scene, node, at) {
+  /** The indexes that are shown, each as wide as its entries need. They stay as long as the newest entries are among them. */
+  #columns(scene, left, right, widthOf) {
+    const there = scene.members.filter(node => node.replica && !GONE.has(node.state));
+    const firstFor = (end, room) => {
+      let first = end;
+      for (let used = widthOf(end); first > 1 && (used += widthOf(first - 1)) <= room;) {
+        first--;
+      }
+      return Math.max(1, first);
+    };
+    this.newest = Math.max(0, ...there.map(node => node.replica.last));
+    const following = there.filter(node => node.replica.leader === scene.leader?.id);
+    if (scene.busy && following.length) { // Nodes are not asked at the same moment: what all that follow have is shown.
+      this.first = firstFor(Math.min(...following.map(node => node.replica.last)), right - left);
+    } else {
+      const earliest = firstFor(this.newest, right - left);
+      if (this.newest < this.first || earliest > this.first) {
+        this.first = firstFor(this.newest, right - left - 2 * BOX);
+      }
+      const shared = Math.min(...there.map(node => node.replica.committed)); // Logs that differ are shown from where they agree.
+      this.first = shared >= earliest ? Math.min(this.first, shared) : this.first;
+    }
+    const columns = [];
+    for (let index = this.first, x = left; x + widthOf(index) <= right; x += widthOf(index++)) {
+      columns.push({index, x, width: widthOf(index)});
+    }
+    return columns;
+  }
+
+  /** @return there are entries to be overwritten, and no room to say so */
+  #row(layer, node, {scene, y, height, columns, textOf}) {
     const {replica} = node;
-    const say = (text, x, kind) => layer.put(`say${node.id}`, 'text', {class: kind, x, y: at.y + at.height / 2 + 6}, text);
-    if (!replica?.terms.length) {
-      say(replica && node.state === 'older' ? `ends at entry ${replica.last} (older release)` : replica?.last === 0 ? 'empty' : 'unknown', at.x + 4,
+    const say = (text, x, kind) => layer.put(`say${node.id}`, 'text', {class: kind, x, y: y + height / 2 + 6}, text);
+    const left = columns[0].x;
+    if (!replica?.terms.length && !(replica?.last > 0 && replica.first > replica.last)) { // Else it is all in a snapshot.
+      say(replica && node.state === 'older' ? `ends at entry ${replica.last} (older release)` : replica?.last === 0 ? 'empty' : 'unknown', left + 4,
         'soft');
       return false;
     }
-    let end = at.x;
-    let lost = false;
-    for (let i = 0; i < at.columns; i++) {
-      const index = this.first + i;
-      if (index > replica.last || index < replica.first) {
-        continue;
-      }
+    const held = columns.filter(column => holds(replica, column.index));
+    for (const {index, x, width: wide} of held) {
       const isLost = replica.lost > 0 && index >= replica.lost;
       const term = termAt(replica.terms, index);
+      const text = textOf(replica, index);
       const kind = `${isLost ? 'lost' : index > replica.committed ? 'open' : ''} ${GONE.has(node.state) ? 'past' : ''}`;
       const name = `entry${node.id}/${index}`;
-      const x = at.x + i * BOX;
       const box = layer.put(name, 'g', {class: `entry ${kind} ${termClass(term, scene.term)}`, 'data-index': index});
       const put = layer.in(box, name);
-      put('rect', {x: x + 1.5, y: at.y + 1.5, width: BOX - 5, height: at.height - 3, rx: 8});
-      put('text', {x: x + BOX / 2 - 1, y: at.y + at.height / 2 + 6}, short(String(term), BOX - 8, 17, 700));
-      if (isLost) {
-        put('path', {d: `M${x + 9} ${at.y + at.height - 7}L${x + BOX - 12} ${at.y + 7}`});
+      const middle = {x: x + wide / 2 - 1, y: y + height / 2};
+      put('rect', {x: x + 1.5, y: y + 1.5, width: wide - 5, height: height - 3, rx: 8});
+      put('text', {x: middle.x, y: middle.y + (text ? -3 : 6)}, short(String(term), wide - 8, 17, 700));
+      if (text) {
+        put('text', {class: 'holds', x: middle.x, y: middle.y + 14}, short(text, wide - 12, 16));
+        put('title', {}, text);
       }
-      lost ||= isLost;
-      end = x + BOX;
+      if (isLost) { // Through the term alone where there is a text to be read.
+        put('path', {d: text ? `M${middle.x - 14} ${middle.y - 2}l28 -14` : `M${x + 9} ${y + height - 7}L${x + wide - 12} ${y + 7}`});
+      }
     }
-    const cut = Math.min(at.columns, replica.first - this.first);
-    if (cut > 0) {
-      const box = layer.put(`snapshot${node.id}`, 'g', {class: 'snapshot'});
-      const put = layer.in(box, `snapshot${node.id}`);
-      put('rect', {x: at.x, y: at.y, width: cut * BOX - 3, height: at.height, rx: 8});
-      put('text', {class: 'soft middle', x: at.x + cut * BOX / 2, y: at.y + at.height / 2 + 6}, short('snapshot', cut * BOX - 6, 16));
+    const cut = columns.findLast(column => column.index < replica.first);
+    if (cut) {
+      const put = layer.in(layer.put(`snapshot${node.id}`, 'g', {class: 'snapshot'}), `snapshot${node.id}`);
+      const wide = cut.x + cut.width - left;
+      put('rect', {x: left, y, width: wide - 3, height, rx: 8});
+      put('text', {class: 'soft middle', x: left + wide / 2, y: y + height / 2 + 6}, short('snapshot', wide - 6, 16));
     }
+    const lost = replica.lost > 0 && held.some(column => column.index >= replica.lost);
+    const end = held.length ? held.at(-1).x + held.at(-1).width + 8 : left;
     if (replica.last < this.first) {
-      say(`ends at entry ${replica.last}, ${(this.newest - replica.last).toLocaleString('en')} behind`, at.x + 4, 'soft');
-    } else if (GONE.has(node.state) && 1256 - end > width(node.state, 16)) {
-      say(node.state, end + 8, 'soft');
-    } else if (lost && 1256 - end > width('will be overwritten')) {
-      say('will be overwritten', end + 8, 'badtext');
+      say(`ends at entry ${replica.last}, ${(this.newest - replica.last).toLocaleString('en')} behind`, left + 4, 'soft');
+    } else if (GONE.has(node.state) && scene.room.right - end > width(node.state, 16)) {
+      say(node.state, end, 'soft');
+    } else if (lost && scene.room.right - end > width('will be overwritten')) {
+      say('will be overwritten', end, 'badtext');
       return false;
     }
     return lost;
   }
 
-  #legend(layer, lost) {
+  #legend(layer, {x, legend: y}, lost) {
     const put = layer.in(layer.put('legend', 'g', {class: 'legend'}), 'legend');
-    put('rect', {id: 'a', x: 592, y: 360, width: 15, height: 15, rx: 4});
-    put('text', {id: 'a', class: 'soft', x: 616, y: 373}, 'committed');
-    put('rect', {id: 'b', class: 'open', x: 718, y: 360, width: 15, height: 15, rx: 4});
-    put('text', {id: 'b', class: 'soft', x: 742, y: 373}, 'not committed');
-    put('text', {id: 'c', class: 'soft', x: 876, y: 373}, 'number and colour: term');
-    if (lost) {
-      put('text', {id: 'd', class: 'badtext', x: 1084, y: 373}, '╱ will be overwritten');
-    }
+    put('rect', {id: 'a', x: x + 2, y: y - 13, width: 15, height: 15, rx: 4});
+    put('text', {id: 'a', class: 'soft', x: x + 26, y}, 'committed');
+    put('rect', {id: 'b', class: 'open', x: x + 128, y: y - 13, width: 15, height: 15, rx: 4});
+    put('text', {id: 'b', class: 'soft', x: x + 152, y}, 'not committed');
+    put('text', {id: 'c', class: lost ? 'badtext' : 'soft', x: x + 290, y}, lost ? '╱ will be overwritten' : 'number and colour: term');
   }
 
   // --- what travels ---
@@ -220,20 +238,24 @@ export class Group {
   }
 }
 
-/** On a ring, as large as there is room for with two lines of words above or below each. */
-function places(count) {
-  const r = count < 5 ? 54 : count < 7 ? 46 : 40;
+/** On a ring, with two lines of words above, below or beside each. */
+function places(count, {stage, width: whole}) {
+  const r = stage.radius;
   const start = count % 2 ? 90 + 360 / count : 180;
   const angles = Array.from({length: count}, (none, i) => (start + i * 360 / count) * Math.PI / 180);
   const heights = angles.map(angle => count < 3 ? 0 : Math.sin(angle));
   const [top, bottom] = [Math.min(...heights), Math.max(...heights)];
-  const ry = count < 3 ? 0 : (346 - 2 * r) / (bottom - top);
-  const rx = [0, 0, 150, 182][count] ?? 192;
   return angles.map((angle, i) => {
-    const x = STAGE.x + Math.cos(angle) * rx;
-    const y = count < 3 ? 290 : STAGE.top + r + (heights[i] - top) * ry;
-    return {x, y, r, above: heights[i] < -0.1, label: x, room: Math.min(230, 2 * Math.min(x - 16, 572 - x))};
+    const x = stage.x + Math.cos(angle) * stage.across;
+    const y = stage.top + (count < 3 ? stage.height / 2 : r + (heights[i] - top) * (stage.height - 2 * r) / (bottom - top));
+    const side = !stage.beside ? 0 : x < stage.x - 1 ? -1 : 1;
+    const room = side ? Math.min(x, whole - x) - r - 18 : Math.min(230, 2 * Math.min(x - 16, 2 * stage.x + 12 - x));
+    return {x, y, r, above: heights[i] < -0.1, isLowest: heights[i] > 0.99, side, room};
   });
+}
+
+function holds(replica, index) {
+  return replica && index >= replica.first && index <= replica.last;
 }
 
 /** The line between two circles. */
@@ -254,7 +276,7 @@ function rulesOf(scene, from, to) {
 function describe(scene, node, gone, current) {
   const {replica} = node;
   if (gone) {
-    const why = {paused: 'its process is frozen', silent: 'does not respond', new: 'never started'};
+    const why = {paused: 'its process is frozen', silent: 'does not respond', new: 'never started', starting: 'reads its disk'};
     return [node.state, why[node.state] ?? 'not running'];
   }
   if (!replica) {
@@ -263,18 +285,26 @@ function describe(scene, node, gone, current) {
   if (node.state === 'unseen') {
     return [replica.role, 'click to open its page'];
   }
-  const follow = replica.peers.filter(peer => peer.alive).length;
   if (replica.role === 'leader') {
-    return [current ? 'leader' : `leader of term ${replica.term}`, follow ? count(follow, 'follower') : 'no followers'];
+    const follow = followers(scene, node).length;
+    return [current ? 'leader' : 'old leader', follow ? count(follow, 'follower') : 'no followers'];
   }
   if (replica.role === 'candidate') {
-    return ['candidate', 'asks for votes'];
+    const votes = scene.members.filter(other => other.replica?.term === replica.term && other.replica.vote === node.id).length;
+    return ['candidate', `${votes} of ${scene.members.length} votes`];
   }
+  const voted = replica.vote && `voted for ${replica.vote === node.id ? 'itself' : scene.name(replica.vote)}`;
   if (replica.role === 'pre-candidate' || !replica.leader) {
-    return [replica.role, 'knows no leader'];
+    const isElection = voted && scene.members.some(other => other.id === replica.vote && other.replica?.role === 'candidate');
+    return [replica.role, isElection ? voted : 'knows no leader'];
   }
-  const voted = replica.vote ? `voted for ${replica.vote === node.id ? 'itself' : scene.name(replica.vote)}` : `follows ${scene.name(replica.leader)}`;
-  return [replica.role, replica.role === 'forgetful' ? 'copies its lost data' : voted];
+  return [replica.role, replica.role === 'forgetful' ? 'copies its lost data' : replica.vote === replica.leader ? voted : `follows ${scene.name(replica.leader)}`];
+}
+
+/** The nodes that follow a leader now. The leader itself notices only after an election timeout that one is gone. */
+export function followers(scene, leader) {
+  const isCut = id => [...rulesOf(scene, leader.id, id), ...rulesOf(scene, id, leader.id)].some(rule => rule.parts);
+  return scene.members.filter(node => node !== leader && !GONE.has(node.state) && !isCut(node.id) && node.replica?.leader === leader.id);
 }
 
 export function termAt(terms, index) {

@@ -4,6 +4,7 @@ import {takeMap, takeMoment, takeNews, trouble, whenChosen} from './picture.js';
 const self = Number(document.body.dataset.node);
 let config;
 let faults = [];
+let entries = {};
 
 const source = new EventSource('/v1/events');
 source.addEventListener('map', event => {
@@ -21,6 +22,9 @@ source.addEventListener('map', event => {
 source.addEventListener('faults', event => {
   faults = JSON.parse(event.data);
 });
+source.addEventListener('entries', event => {
+  entries = Object.fromEntries(JSON.parse(event.data).map(each => [`${each.groupId}/${each.index}/${each.term}`, each.text]));
+});
 source.addEventListener('sight', event => {
   const sight = JSON.parse(event.data);
   takeNews(sight.events.map(each => ({
@@ -36,7 +40,9 @@ source.addEventListener('sight', event => {
       seen: sight.nowMs,
       replicas: sight.replicas.map(replica => id === self ? own(replica) : other(replica, id)).filter(Boolean),
     })),
-    faults,
+    slow: faults.some(fault => fault.id === 'slow') ? 10 : 1,
+    faults: faults.filter(fault => fault.id !== 'slow'),
+    entries,
     moves: [],
   }));
 });

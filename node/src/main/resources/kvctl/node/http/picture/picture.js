@@ -1,20 +1,23 @@
-import {Group} from './group.js';
+import {Group, followers} from './group.js';
+import {divide, fitWindow} from './room.js';
 import {Shards} from './shards.js';
 import {Time} from './time.js';
 import {count, short, termClass} from './drawing.js';
 
 /** Takes what nodes say, keeps some minutes of it, and draws one moment. */
 const KEPT_LETTERS = 24_000_000;
+const SHOWN_AFTER_MS = 200; // Nodes are asked every 100 ms, and their answers are drawn the next time.
 const $ = id => document.getElementById(id);
 
 const svg = $('drawing');
 let choose = () => {};
+let drawn = () => {};
 const group = new Group(svg, (element, what) => choose(element, what));
 const shards = new Shards(svg);
 const time = new Time(svg);
 
 const maps = new Map();
-const kept = [];
+const kept = [];        // {at, text} of each moment
 let keptLetters = 0;
 const faultTexts = new Map();
 let shown = null;       // id of a group, or 'shards'
@@ -37,27 +40,38 @@ export function takeNews(events) {
     known.text === each.text && known.group === each.group));
   time.add(fresh);
   if (stopped < 0 && now && typeof shown === 'number') {
-    fresh.filter(each => each.group === shown && each.at > now.at - 1000).forEach(sendVotes);
+    fresh.filter(each => each.group === shown && each.at > now.at - 1000).forEach(event => sendVotes(event, now));
   }
 }
 
 /** @param text of one moment, as JSON */
 export function takeMoment(text) {
   trouble('');
-  kept.push(text);
-  keptLetters += text.length;
-  while (keptLetters > KEPT_LETTERS) {
-    keptLetters -= kept.shift().length;
-    stopped = stopped < 0 ? -1 : Math.max(0, stopped - 1);
-  }
   before = now;
   now = JSON.parse(text);
+  kept.push({at: now.at, text});
+  keptLetters += text.length;
+  while (keptLetters > KEPT_LETTERS) {
+    keptLetters -= kept.shift().text.length;
+    stopped = stopped < 0 ? -1 : Math.max(0, stopped - 1);
+  }
   begun ||= now.at;
   now.faults.forEach(fault => faultTexts.set(fault.id, fault.text || fault.id));
   measure();
   if (stopped < 0) {
+    followLesson();
     draw(now);
-    sendEntries();
+    sendEntries(before, now);
+  } else {
+    tellPlace();
+  }
+}
+
+/** A lesson in a terminal writes its key first, so the page knows which group it is about. */
+function followLesson() {
+  const place = Object.keys(now.entries).find(each => /^lesson\+?=/.test(now.entries[each]) && !before?.entries[each]);
+  if (place && shown !== 'shards') {
+    show(parseInt(place));
   }
 }
 
@@ -71,8 +85,15 @@ export function isPast() {
   return stopped >= 0;
 }
 
-export function goToNow() {
-  stop(-1);
+/** @param run gets the place in time whenever it changes: {index, last}, where the index is -1 for now */
+export function whenMoved(run) {
+  drawn = run;
+}
+
+/** The last minute, for a page that shows it later. */
+export function lastMinute() {
+  const moments = kept.filter(each => each.at > now.at - 60_000).map(each => each.text);
+  return {maps: [...maps.values()], events: time.events, moments, shown};
 }
 
 /** @param run gets the element that was clicked and which node or link it is */
@@ -133,8 +154,9 @@ function sceneOf(moment) {
   const rules = moment.faults.flatMap(fault => fault.rules.map(text => rule(fault.id, text)).filter(Boolean));
   const term = Math.max(0, ...members.map(node => node.replica?.term ?? 0));
   const busy = time.rate(shown, moment.at) > 60;
-  const slow = moment.faults.some(fault => fault.rules.some(text => text.startsWith('clock')));
-  return {slow, map, group: chosen, members, leader, rules, term, busy, name, faultText: id => faultTexts.get(id) ?? id};
+  const textOf = (index, of) => moment.entries[`${shown}/${index}/${of}`];
+  const room = divide(svg, members.length);
+  return {slow: moment.slow > 1, map, group: chosen, members, leader, rules, term, busy, room, name, textOf, faultText: id => faultTexts.get(id) ?? id};
 }
 
 /** A rule of a link, such as `delay 1>2 80ms jitter 20ms`. */
@@ -142,7 +164,8 @@ function rule(id, text) {
   const [verb, link, ...rest] = text.split(' ');
   const [from, to] = link.split('>').map(Number);
   const words = {delay: rest[0], drop: `${rest[0]} lost`, clog: 'held back', duplicate: 'duplicates', reorder: 'out of order'};
-  return to ? {id, verb, from, to, label: words[verb] ?? verb} : null;
+  const parts = verb === 'cut' || verb === 'clog' || verb === 'drop' && rest[0] === '100%';
+  return to ? {id, verb, from, to, parts, label: words[verb] ?? verb} : null;
 }
 
 function draw(moment) {
@@ -160,10 +183,11 @@ function draw(moment) {
     group.draw(scene);
   } else {
     group.hide();
-    shards.draw(map, moment);
+    shards.draw(map, moment, scene.room);
   }
   time.draw(scene, begun, moment.at);
   state(scene, moment);
+  tellPlace();
 }
 
 function tabs(map) {
@@ -185,7 +209,11 @@ function tabs(map) {
   }
 }
 
-function show(id) {
+/** @param id of a group, or 'shards' */
+export function show(id) {
+  if (id === shown) {
+    return;
+  }
   shown = id;
   group.first = 1;
   group.hide();
@@ -195,16 +223,17 @@ function show(id) {
 
 function state(scene, moment) {
   const [text, bad] = scene.group ? groupState(scene, moment) : shardsState(scene, moment);
-  $('state').textContent = stopped >= 0 ? `${((now.at - moment.at) / 1000).toFixed(1)} s ago` : text;
+  $('state').textContent = text;
   $('state').className = stopped >= 0 ? 'past' : bad ? 'bad' : '';
 }
 
 /** What to say of a group, and whether it is bad. */
-function groupState({group: {id, name: whole}, leader, members}, moment) {
+function groupState(scene, moment) {
+  const {group: {id, name: whole}, leader, members} = scene;
   const name = short(whole, 90, 17, 700);
   const judged = moment.groups?.find(each => each.id === id); // Missing on a node's own page: it sees too little.
   if (judged?.spare < 0) {
-    return [`${name} has no majority: writes wait`, true];
+    return [`${leader ? short(leader.name, 90, 17, 700) + ' reaches' : name + ' has'} no majority: writes wait`, true];
   }
   if (!leader) {
     const unseen = members.some(node => node.state === 'unseen');
@@ -213,8 +242,7 @@ function groupState({group: {id, name: whole}, leader, members}, moment) {
   if (leader.state === 'unseen') {
     return [`${leader.name} leads ${name}`, false];
   }
-  const copies = id => ['learner', 'forgetful', 'diverged', 'wiped', 'new'].includes(members.find(node => node.id === id)?.replica?.role);
-  const together = 1 + leader.replica.peers.filter(peer => peer.alive && !copies(peer.id)).length;
+  const together = 1 + followers(scene, leader).filter(node => node.replica.role === 'follower').length;
   const spare = judged ? judged.spare : together - Math.floor(members.length / 2) - 1;
   return spare < 0 ? [`${name} has no majority: writes wait`, true] : [`${name} is available · ${spare ? `survives ${count(spare, 'more failure')}` : "can't lose another node"}`, false];
 }
@@ -227,23 +255,26 @@ function shardsState({map: {shards}}, moment) {
 
 // --- what travels ---
 
-function sendEntries() {
-  const leader = before && typeof shown === 'number' ? leaderOf(now, shown) : null;
-  const old = leader && before.nodes.find(node => node.id === leader.id)?.replicas.find(each => each.group === shown);
-  const led = leader?.replicas.find(each => each.group === shown);
-  const scene = old && sceneOf(now);
-  if (old && slowed(now).length) { // Else there are ten heartbeats a second.
-    scene.members.filter(node => node.replica?.left > (before.nodes.find(each => each.id === node.id)?.replicas
-      .find(each => each.group === shown)?.left ?? 0)).forEach(node => group.send(scene, leader.id, node.id, '', 'beat'));
+function sendEntries(earlier, moment) {
+  const replicaOf = (of, id) => of.nodes.find(node => node.id === id)?.replicas.find(each => each.group === shown);
+  const leader = earlier && typeof shown === 'number' ? leaderOf(moment, shown) : null;
+  const old = leader && replicaOf(earlier, leader.id);
+  if (!old) {
+    return;
   }
-  if (old && led.last > old.last) {
-    led.peers.forEach((peer, i) =>
-      group.send(scene, leader.id, peer.id, i && led.peers.length > 2 ? '' : `append ${led.last}`, termClass(led.term, scene.term)));
+  const led = replicaOf(moment, leader.id);
+  const scene = sceneOf(moment);
+  if (led.last > old.last) {
+    const label = short((!scene.busy && scene.textOf(led.last, led.term)) || `entry ${led.last}`, 170, 17, 700);
+    led.peers.forEach((peer, i) => group.send(scene, leader.id, peer.id, i && led.peers.length > 2 ? '' : label, termClass(led.term, scene.term)));
+  } else if (scene.slow) { // Else there are ten heartbeats a second.
+    scene.members.filter(node => node.replica?.left > (replicaOf(earlier, node.id)?.left ?? 0))
+      .forEach(node => group.send(scene, leader.id, node.id, '', 'beat'));
   }
 }
 
-function sendVotes(event) {
-  const scene = sceneOf(now);
+function sendVotes(event, moment) {
+  const scene = sceneOf(moment);
   if (event.kind === 'votes') {
     group.send(scene, event.node, event.peer, 'vote', termClass(event.term, scene.term));
   } else if (event.kind === 'stands') {
@@ -254,42 +285,71 @@ function sendVotes(event) {
 
 // --- time ---
 
+function momentAt(index) {
+  return index < 0 ? now : JSON.parse(kept[index].text);
+}
+
 function redraw() {
   if (now) {
-    draw(stopped < 0 ? now : JSON.parse(kept[stopped]));
+    draw(momentAt(stopped));
   }
 }
 
-function stop(at) {
-  stopped = at;
-  const pause = $('pause');
-  pause.setAttribute('aria-pressed', stopped >= 0);
-  pause.lastElementChild.textContent = stopped >= 0 ? 'Resume' : 'Pause';
+function tellPlace() {
+  const ago = stopped < 0 ? '' : `${((now.at - kept[stopped].at) / 1000).toFixed(1)} s ago`;
+  $('ago').textContent = ago;
+  drawn({index: stopped, last: kept.length - 1});
+}
+
+/** Stops the picture at one of the moments that are kept; -1: it goes on. A step forward shows the messages of that step. */
+export function goTo(index) {
+  const from = stopped;
+  stopped = Math.min(index, kept.length - 1);
+  $('pause').setAttribute('aria-pressed', stopped >= 0);
+  $('pause').lastElementChild.textContent = stopped >= 0 ? 'Resume' : 'Pause';
+  document.body.classList.toggle('past', stopped >= 0);
   redraw();
+  if (from >= 0 && stopped === from + 1) {
+    const [earlier, moment] = [momentAt(from), momentAt(stopped)];
+    sendEntries(earlier, moment);
+    time.events.filter(each => each.group === shown && each.at > earlier.at && each.at <= moment.at).forEach(event => sendVotes(event, moment));
+  }
+}
+
+export function freeze() {
+  goTo(kept.length - 1);
 }
 
 function step(by) {
-  stop(Math.max(0, Math.min(kept.length - 1, (stopped < 0 ? kept.length - 1 : stopped) + by)));
+  goTo(Math.max(0, (stopped < 0 ? kept.length - 1 : stopped) + by));
 }
 
-$('pause').onclick = () => stop(stopped < 0 ? kept.length - 1 : -1);
-
-/** Ids of the faults that make the whole cluster slow. */
-export function slowed(moment) {
-  return moment.faults.filter(fault => /^clock .* rate 0\.1/.test(fault.text) || /^delay all 150ms/.test(fault.text)).map(fault => fault.id);
+/** Goes to the next (1) or the previous (-1) moment at which something has happened to the group or its nodes. */
+export function stepToEvent(direction) {
+  const here = stopped < 0 ? kept.length - 1 : stopped;
+  const places = time.events.filter(each => each.group === shown || ['state', 'fault', 'healed'].includes(each.kind))
+    .map(event => kept.findIndex(each => each.at >= event.at + SHOWN_AFTER_MS)).filter(index => index > 0);
+  goTo(direction > 0 ? places.find(index => index > here) ?? kept.length - 1 : places.findLast(index => index < here) ?? 0);
 }
+
+$('pause').onclick = () => stopped < 0 ? freeze() : goTo(-1);
+
+fitWindow();
+addEventListener('resize', fitWindow);
+new ResizeObserver(redraw).observe(svg);
+
+const isTyping = event => event.target.matches?.('input:not([type=range])') || document.querySelector('dialog[open]');
 
 addEventListener('keydown', event => {
-  const on = kind => event.target.matches?.(kind);
-  if (event.defaultPrevented || on('input') || document.querySelector('dialog[open]') || event.ctrlKey || event.metaKey || event.altKey) {
+  if (event.defaultPrevented || isTyping(event) || event.ctrlKey || event.metaKey || event.altKey) {
     return;
   }
-  if (on('[role=button]') && event.key === 'Enter') {
+  if (event.target.matches?.('[role=button]') && event.key === 'Enter') {
     event.target.dispatchEvent(new MouseEvent('click'));
-  } else if (event.key === ' ' && !on('button')) {
+  } else if (event.key === ' ') {
     $('pause').click();
   } else if (event.key === 'ArrowLeft' || event.key === 'ArrowRight') {
-    step((event.key === 'ArrowLeft' ? -1 : 1) * (event.shiftKey ? 10 : 1));
+    (event.shiftKey ? stepToEvent : step)(event.key === 'ArrowLeft' ? -1 : 1);
   } else if (/^[1-9]$/.test(event.key)) {
     $('tabs').children[event.key - 1]?.click();
   } else {
@@ -297,3 +357,6 @@ addEventListener('keydown', event => {
   }
   event.preventDefault();
 });
+
+// A button that was clicked keeps the focus, and some browsers press it again when the space bar comes up.
+addEventListener('keyup', event => event.key === ' ' && !isTyping(event) && event.preventDefault());

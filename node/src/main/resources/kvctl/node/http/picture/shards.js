@@ -14,9 +14,9 @@ export class Shards {
     }
   }
 
-  draw(map, moment) {
+  draw(map, moment, room) {
     const groups = map.groups.filter(group => group.id !== 0);
-    const boxes = cards(groups.length);
+    const boxes = cards(groups.length, room.width);
     const moving = map.moving.filter(to => to !== 0).length;
     const held = groups.map(group => map.shards.filter(owner => owner === group.id).length);
     this.cards.draw(layer => groups.forEach((group, i) => this.#card(layer, map, group, boxes[i], held[i], i)));
@@ -33,7 +33,7 @@ export class Shards {
       layer.put('head', 'text', {class: 'strong', x: 24, y: 100, style: 'font-size:18px'}, `Configuration ${map.number}`);
       const text = moving ? `${count(moving, 'shard')} moving, ${map.shards.length - moving} staying` : 'no shard is moving';
       layer.put('text', 'text', {class: 'soft', x: 38 + width(`Configuration ${map.number}`, 18, 700), y: 100, style: 'font-size:18px'}, text);
-      this.#moves(layer, map, moment);
+      this.#moves(layer, map, moment, room.right);
     });
   }
 
@@ -68,12 +68,12 @@ export class Shards {
     put('title', {}, `shard ${shard}`);
   }
 
-  #moves(layer, map, moment) {
+  #moves(layer, map, moment, right) {
     const name = id => map.groups.find(group => group.id === id)?.name;
     const moving = map.moving.flatMap((to, shard) => to ? [shard] : []);
     const say = (i, head, text) => {
       layer.put(`head${i}`, 'text', {class: 'strong', x: 24, y: 438 + i * 28}, head);
-      layer.put(`text${i}`, 'text', {x: 190, y: 438 + i * 28}, short(text, 1060));
+      layer.put(`text${i}`, 'text', {x: 190, y: 438 + i * 28}, short(text, right - 190));
     };
     moving.slice(0, 2).forEach((shard, i) => {
       const move = moment.moves.find(each => each.shard === shard);
@@ -89,11 +89,11 @@ export class Shards {
   }
 }
 
-/** Up to four beside each other. */
-function cards(count) {
-  const columns = Math.min(4, Math.max(1, count));
+/** Up to four beside each other, or two on half a screen. */
+function cards(count, whole) {
+  const columns = Math.min(whole < 1000 ? 2 : 4, Math.max(1, count));
   const rows = Math.ceil(Math.max(1, count) / columns);
-  const width = (1232 - 24 * (columns - 1)) / columns;
+  const width = (whole - 48 - 24 * (columns - 1)) / columns;
   const height = (286 - 12 * (rows - 1)) / rows;
   return Array.from({length: Math.max(1, count)}, (none, i) =>
     ({x: 24 + i % columns * (width + 24), y: 122 + Math.floor(i / columns) * (height + 12), width, height}));

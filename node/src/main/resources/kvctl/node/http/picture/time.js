@@ -4,7 +4,6 @@ import {Layer, count, short, termClass, width} from './drawing.js';
 const SPAN_MS = 60_000;
 const ONE_FAULT_MS = 2_000; // Within it all nodes have told of it; later the same is another one.
 const LEFT = 24;
-const RIGHT = 1256;
 const TOP = 580;
 const BOTTOM = 654;
 
@@ -43,24 +42,28 @@ export class Time {
   // --- sentences ---
 
   draw(scene, begun, at) {
-    const lines = scene.group ? this.#lines(scene, at) : [];
-    this.sentences.draw(layer => lines.slice(-4).forEach((line, i) => {
-      const y = 410 + i * 28;
+    const {sentences: {x, y: top, count: most}, right, hasStrip} = scene.room;
+    const lines = scene.group && most ? this.#lines(scene, at).slice(-most) : [];
+    this.sentences.draw(layer => lines.forEach((line, i) => {
+      const y = top + i * 28;
       const s = (line.at - begun) / 1000;
-      layer.put(`time${i}`, 'text', {class: 'soft', x: 590, y}, s < 0 ? 'earlier' : `${s.toFixed(1)} s`);
+      layer.put(`time${i}`, 'text', {class: 'soft', x, y}, s < 0 ? 'earlier' : `${s.toFixed(s < 1000 ? 1 : 0)} s`);
       const strong = line.strong ? 'strong' : '';
-      layer.put(`text${i}`, 'text', {class: strong, x: 662, y}, short(line.text, 594, 17, line.strong ? 700 : 400));
+      layer.put(`text${i}`, 'text', {class: strong, x: x + 72, y}, short(line.text, right - x - 72, 17, line.strong ? 700 : 400));
     }));
-    this.strip.draw(layer => this.#strip(layer, scene, at));
+    this.strip.draw(layer => hasStrip && this.#strip(layer, scene, at));
   }
 
   #lines(scene, at) {
     const lines = [];
     const told = new Map();
+    const isOfSpeed = event => event.text.startsWith('slow') && (event.kind === 'fault' || event.kind === 'healed');
+    let isSlow = scene.slow && !this.events.some(isOfSpeed);
     for (const event of this.events) {
       if (event.at > at) {
         break;
       }
+      isSlow = isOfSpeed(event) ? event.kind === 'fault' : isSlow;
       const who = scene.name(event.node);
       const ofGroup = event.group === scene.group.id && !['fault', 'healed', 'state'].includes(event.kind);
       const member = scene.members.some(node => node.id === event.node);
@@ -68,11 +71,11 @@ export class Time {
         const stands = lines.findLast(line => line.candidate === event.peer && line.term === event.term);
         if (stands) {
           stands.voters.push(who);
-          stands.text = `${stands.stem}, ${join(stands.voters)} ${stands.voters.length > 1 ? 'vote' : 'votes'} for it`;
+          stands.text = `${stands.stem}; ${join(stands.voters)} ${stands.voters.length > 1 ? 'vote' : 'votes'} for it`;
           continue;
         }
       }
-      const text = ofGroup ? ofElection(scene, event, who) : member ? ofNode(scene, event, who, told) : null;
+      const text = ofGroup ? ofElection(scene, event, who, isSlow) : member ? ofNode(scene, event, who, told) : null;
       if (text) {
         const line = {at: event.at, text, stem: text, voters: []};
         if (event.kind === 'stands') {
@@ -93,15 +96,17 @@ export class Time {
     const list = (this.samples.get(key) ?? []).filter(each => each.rate > 0);
     const before = list.findLast(each => each.at <= at - 50);
     const after = list.find(each => each.at > at - 50);
-    const isSteady = before && list.filter(each => each.at <= before.at && each.at > before.at - 1000).length >= 4;
-    return isSteady && after && at - before.at < 20_000 && after.at - before.at > 250 ? ((after.at - before.at) / 1000).toFixed(1) : '';
+    const isSteady = from => list.filter(each => each.at > from && each.at <= from + 1000).length >= 4;
+    const wereWaiting = before && after && isSteady(before.at - 1000) && isSteady(after.at - 1) && after.at - at < 2000;
+    return wereWaiting && at - before.at < 20_000 && after.at - before.at > 250 ? ((after.at - before.at) / 1000).toFixed(1) : '';
   }
 
   // --- the strip ---
 
   #strip(layer, scene, at) {
     const key = scene.group ? scene.group.id : 'all';
-    const x = time => RIGHT - (at - time) / SPAN_MS * (RIGHT - LEFT);
+    const {right} = scene.room;
+    const x = time => right - (at - time) / SPAN_MS * (right - LEFT);
     const list = (this.samples.get(key) ?? []).filter(each => each.at > at - SPAN_MS && each.at <= at);
     const even = list.map((each, i) => {
       const near = list.slice(Math.max(0, i - 4), i + 1);
@@ -109,17 +114,17 @@ export class Time {
     });
     const most = Math.max(10, ...even.map(each => each.rate)) * 1.1;
     const y = rate => BOTTOM - rate / most * (BOTTOM - TOP);
-    layer.put('rule', 'line', {class: 'rule', x1: LEFT, x2: RIGHT, y1: 528, y2: 528});
+    layer.put('rule', 'line', {class: 'rule', x1: LEFT, x2: right, y1: 528, y2: 528});
     layer.put('title', 'text', {class: 'strong', x: LEFT, y: 550}, 'Writes per second');
     const now = `now ${Math.round(this.rate(key, at)).toLocaleString('en')}`;
-    layer.put('now', 'text', {class: 'strong end', x: RIGHT, y: 550}, now);
-    layer.put('zero', 'line', {class: 'rule', x1: LEFT, x2: RIGHT, y1: BOTTOM, y2: BOTTOM});
+    layer.put('now', 'text', {class: 'strong end', x: right, y: 550}, now);
+    layer.put('zero', 'line', {class: 'rule', x1: LEFT, x2: right, y1: BOTTOM, y2: BOTTOM});
     if (list.length > 1) {
       const line = even.map(each => `${x(each.at).toFixed(1)} ${y(each.rate).toFixed(1)}`).join('L');
       layer.put('area', 'path', {class: 'area', d: `M${x(list[0].at)} ${BOTTOM}L${line}L${x(list.at(-1).at)} ${BOTTOM}Z`});
       layer.put('course', 'path', {class: 'course', d: `M${line}`});
     }
-    this.#marks(layer, scene, at, x, RIGHT - width(now, 17, 700) - 14);
+    this.#marks(layer, scene, at, x, right - width(now, 17, 700) - 14);
   }
 
   /** The newest first. Words stand behind their line or before it, where no other line or word is; else they are left out. */
@@ -151,10 +156,10 @@ function join(names) {
   return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }
 
-function ofElection(scene, event, who) {
+function ofElection(scene, event, who, isSlow) {
   const peer = scene.name(event.peer);
   switch (event.kind) {
-    case 'silence': return `${who} got no heartbeat for ${event.value.toLocaleString('en')} ms${scene.slow ? ' (by its slow clock)' : ''}`;
+    case 'silence': return `${who} got no heartbeat for ${event.value.toLocaleString('en')} ms${isSlow ? ' (by its slow clock)' : ''}`;
     case 'stands': return `${who} stands for election in term ${event.term}`;
     case 'votes': return `${who} votes for ${peer}`;
     case 'refuses': return `${who} refuses to vote for ${peer}`;
@@ -170,7 +175,8 @@ function ofElection(scene, event, who) {
 /** What was done to a node, or to links; of a fault each node tells, and it is one. */
 function ofNode(scene, event, who, told) {
   if (event.kind === 'state') {
-    return {up: `${who} is back`, older: `${who} is back`, silent: `${who} does not respond`, paused: `${who} is paused`}[event.text] ??
+    return {up: `${who} is back`, older: `${who} is back`, silent: `${who} does not respond`, paused: `${who} is paused`,
+      starting: `${who} is starting`}[event.text] ??
       `${who} is ${event.text === 'killed' ? 'killed' : event.text === 'stopped' ? 'stopped' : 'down'}`;
   }
   const before = told.get(event.kind + event.text) ?? 0;
@@ -179,10 +185,14 @@ function ofNode(scene, event, who, told) {
     return null;
   }
   const [id, ...asked] = event.text.split(' ');
+  if (id === 'slow') {
+    return event.kind === 'fault' ? `slow motion: ${asked[1]}× slower` : 'normal speed';
+  }
   const words = (asked.join(' ') || scene.faultText(id)).replace(/ --.*/, '');
   const clocks = nodes => nodes.split(',').length === scene.map.nodes.length ? 'all clocks run' : `the clock of ${nodes} runs`;
   const text = words.replace(/^isolate (\S+)$/, '$1 is cut off').replace(/^isolate (.*)/, '$1 are cut off')
-    .replace(/^cut (\S+)$/, 'link $1 is cut').replace(/^cut (.*)/, 'links $1 are cut')
+    .replace(/^partition '([^ ,]+)'$/, '$1 is cut off').replace(/^partition '(\S+)'$/, '$1 are cut off from the others')
+    .replace(/^cut ([^ ,]+)$/, 'link $1 is cut').replace(/^cut (.*)/, 'links $1 are cut')
     .replace(/^delay all (.*)/, 'every link is slow: $1')
     .replace(/^delay (\S+) (.*)/, 'link $1 is slow: $2')
     .replace(/^drop all (\S+)/, 'every link loses $1 of its messages')
@@ -205,6 +215,6 @@ function mark(scene, event, told) {
     return null;
   }
   const text = ['state', 'fault', 'healed'].includes(event.kind) ? ofNode(scene, event, who, told) : null;
-  const good = event.kind === 'healed' || ['up', 'older'].includes(event.text);
+  const good = event.kind === 'healed' || ['up', 'older', 'starting'].includes(event.text) || event.text.startsWith('slow ');
   return text && {at: event.at, text: short(event.kind === 'healed' ? 'healed' : text, 220, 16), kind: good ? 'plain' : 'bad'};
 }

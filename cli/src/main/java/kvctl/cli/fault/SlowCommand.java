@@ -1,0 +1,56 @@
+package kvctl.cli.fault;
+
+import java.util.concurrent.Callable;
+import kvctl.cli.options.Places;
+import kvctl.cli.print.Column;
+import kvctl.cli.print.Rows;
+import kvctl.cli.shell.Shell;
+import kvctl.cluster.SlowMotion;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "slow",
+        header = "Run the cluster in slow motion, so that you can follow an election.",
+        description =
+                "%nThe clocks of all nodes run slower, and each message between nodes takes 150 ms. Nodes that are started "
+                        + "later are slowed down, too. It is listed as the fault 'slow'; 'heal' and 'mend' end it.",
+        footer = {"  Run ten times slower:", "    kvctl slow", "  Go back to normal speed:", "    kvctl slow off"})
+public final class SlowCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "FACTOR",
+            defaultValue = "10",
+            description = "How many times slower, up to 100 (default 10); or off.")
+    private String word;
+
+    public SlowCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        int factor = factor();
+        SlowMotion.set(new Places(shell).faults(), factor);
+        try (Rows rows = shell.done("slow", Column.number("times_slower"))) {
+            rows.row(factor);
+        }
+        if (factor > 1) {
+            shell.note("undo: kvctl slow off");
+        }
+        return 0;
+    }
+
+    private int factor() {
+        String number = word.equals("off") ? "1" : word.equals("on") ? "10" : word.replaceFirst("[x×]$", "");
+        int factor = number.matches("[0-9]{1,3}") ? Integer.parseInt(number) : 0;
+        if (factor < 1 || factor > SlowMotion.FACTOR_MOST) {
+            throw UserException.usage(
+                    "The factor must be a whole number from 1 to 100, or off, not '" + word + "'.", "kvctl slow 10");
+        }
+        return factor;
+    }
+}

@@ -1,0 +1,130 @@
+package kvctl.cli.lesson;
+
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiPredicate;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.LongStream;
+import kvctl.cli.live.EntryTexts;
+import kvctl.cli.live.GroupLogs;
+import kvctl.cli.live.NodeLook;
+import kvctl.cli.shell.Connection;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.NodeSight.Replica;
+import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Voice;
+
+/** Holds a sentence of a lesson against what the nodes say, so that no class is told something that did not happen. */
+final class Claim {
+    private static final int ENTRIES = 20;
+
+    /** The sentences that are understood. A list of nodes has commas between them. */
+    private static final Map<String, BiPredicate<Claim, Matcher>> FORMS = Map.of(
+            "no node leads",
+            (now, words) -> now.logs.leader() == null,
+            "(\\S+) is replaced as the leader",
+            (now, words) -> now.isReplaced(words.group(1)),
+            "(\\S+) leads no more",
+            (now, words) -> now.all(words.group(1), replica -> !replica.is(Role.LEADER)),
+            "(\\S+) voted for (\\S+)",
+            (now, words) -> now.all(
+                    words.group(1),
+                    replica -> replica.votedFor() != 0
+                            && now.map.nodeName(replica.votedFor()).equals(words.group(2))),
+            "(\\S+) will lose (\\d+) entr(?:y|ies)",
+            (now, words) -> now.all(
+                    words.group(1),
+                    replica -> now.logs.lostFrom(replica) == replica.lastIndex() - Long.parseLong(words.group(2)) + 1),
+            "(\\S+) can't commit (\\d+) entr(?:y|ies)",
+            (now, words) -> now.all(
+                    words.group(1),
+                    replica -> now.logs.committed(replica) == replica.lastIndex() - Long.parseLong(words.group(2))),
+            "the log of the leader begins behind that of (\\S+)",
+            (now, words) -> now.needsSnapshot(words.group(1)),
+            "all logs are equal",
+            (now, words) -> now.areEqual(),
+            "a majority holds (\\S+)",
+            (now, words) -> now.holders(words.group(1)) >= now.group.majority(),
+            "(\\S+) holds no (\\S+)",
+            (now, words) -> now.all(words.group(1), replica -> !now.holds(replica, words.group(2))));
+
+    private final ShardMap map;
+    private final ShardMap.Group group;
+
+    /** Of the nodes that answer, by name. */
+    private final Map<String, Replica> replicas = new HashMap<>();
+
+    private final GroupLogs logs;
+    private final EntryTexts texts;
+
+    private Claim(Connection connection, int groupId) {
+        map = connection.newestMap();
+        group = map.group(groupId);
+        NodeLook.all(connection, map, id -> Long.MAX_VALUE, ClusterView.NODE_MS).forEach((place, look) -> {
+            if (look.replica(groupId) != null && group.nodeIds().contains(place.nodeId())) {
+                replicas.put(place.name(), look.replica(groupId));
+            }
+        });
+        logs = GroupLogs.of(List.copyOf(replicas.values()), List.of());
+        List<Integer> answering = group.nodeIds().stream()
+                .filter(id -> replicas.containsKey(map.nodeName(id)))
+                .toList();
+        texts = new EntryTexts(
+                NodeLook.ofEach(connection, answering, (client, id) -> EntryTexts.ask(client, id, ENTRIES)));
+    }
+
+    /** Asks the nodes of the group. @throws IllegalArgumentException if the sentence has none of the forms */
+    static boolean isTrue(String sentence, Connection connection, int groupId) {
+        for (Map.Entry<String, BiPredicate<Claim, Matcher>> form : FORMS.entrySet()) {
+            Matcher words = Pattern.compile(form.getKey()).matcher(sentence);
+            if (words.matches()) {
+                return form.getValue().test(new Claim(connection, groupId), words);
+            }
+        }
+        throw new IllegalArgumentException("no claim: " + sentence);
+    }
+
+    private boolean all(String nodes, Predicate<Replica> isSo) {
+        return Arrays.stream(nodes.split(",")).map(replicas::get).allMatch(each -> each != null && isSo.test(each));
+    }
+
+    /** Another node leads, and has committed an entry of its own term. */
+    private boolean isReplaced(String node) {
+        String name = Voice.leader(replicas);
+        Replica leader = replicas.get(name);
+        return leader != null && !name.equals(node) && leader.termAt(leader.commitIndex()) == leader.term();
+    }
+
+    private boolean needsSnapshot(String node) {
+        Replica leader = logs.leader();
+        return leader != null
+                && leader.peers().stream()
+                        .anyMatch(peer -> map.nodeName(peer.nodeId()).equals(node)
+                                && peer.matchIndex() + 1 < leader.firstIndex());
+    }
+
+    private boolean areEqual() {
+        return replicas.size() == group.nodeIds().size()
+                && replicas.values().stream()
+                        .allMatch(each ->
+                                each.lastIndex() == logs.committed() && logs.committed(each) == each.lastIndex());
+    }
+
+    private long holders(String text) {
+        return replicas.values().stream().filter(each -> holds(each, text)).count();
+    }
+
+    /** The newest write of the lessons' key in this log is that one; earlier lessons may have written the same. */
+    private boolean holds(Replica replica, String text) {
+        return LongStream.range(0, ENTRIES)
+                .mapToObj(back -> texts.of(replica, replica.lastIndex() - back))
+                .filter(each -> each != null && each.startsWith(Cast.KEY))
+                .limit(1)
+                .anyMatch(text::equals);
+    }
+}

@@ -1,0 +1,100 @@
+package kvctl.cli.live;
+
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import kvctl.cli.live.LiveCluster.Happened;
+import kvctl.protocol.ShardMap;
+
+/** The pages that are open, and the server-sent events that wait for each. */
+public final class Viewers {
+    private final List<Viewer> viewers = new CopyOnWriteArrayList<>();
+
+    /** The last event of each kind that a page needs whenever it is opened. */
+    private final Map<String, String> standing = new HashMap<>();
+
+    private ShardMap shownMap;
+
+    /** One page. */
+    public static final class Viewer {
+        private static final int WAITING_MOST = 100;
+
+        private final BlockingQueue<String> waiting = new ArrayBlockingQueue<>(WAITING_MOST);
+        private final Predicate<String> mayRead;
+        private volatile boolean isLost;
+        private boolean isNew = true;
+
+        private Viewer(Predicate<String> mayRead) {
+            this.mayRead = mayRead;
+        }
+
+        /** The next message; null: none came in that time. */
+        public String next(long waitMs) throws InterruptedException {
+            return waiting.poll(waitMs, TimeUnit.MILLISECONDS);
+        }
+
+        /** The page reads too slowly, and has to begin anew. */
+        public boolean isLost() {
+            return isLost;
+        }
+
+        private void send(String kind, String data) {
+            isLost |= !waiting.offer("event: " + kind + "\ndata: " + data + "\n\n");
+        }
+    }
+
+    /** @param mayRead which texts of entries the page is shown */
+    public synchronized Viewer open(Predicate<String> mayRead) {
+        Viewer viewer = new Viewer(mayRead);
+        standing.forEach(viewer::send);
+        viewers.add(viewer);
+        return viewer;
+    }
+
+    public void close(Viewer viewer) {
+        viewers.remove(viewer);
+    }
+
+    boolean isEmpty() {
+        return viewers.isEmpty();
+    }
+
+    /** Tells all pages, also those that are opened later. @param data JSON in one line */
+    public synchronized void tell(String kind, String data) {
+        standing.put(kind, data);
+        viewers.forEach(viewer -> viewer.send(kind, data));
+    }
+
+    /** Tells the pages why the picture stands still. */
+    void broken(String why) {
+        viewers.forEach(viewer -> viewer.send("broken", SceneText.line(why)));
+    }
+
+    /** @param fresh the part of the moment's past that was not shown before */
+    public synchronized void show(Moment now, Collection<Happened> fresh) {
+        if (shownMap == null || now.map().revision() != shownMap.revision()) {
+            shownMap = now.map();
+            tell("map", SceneText.map(now.cluster(), shownMap));
+        }
+        String news = SceneText.news(fresh);
+        Map<Predicate<String>, String> moments = new HashMap<>();
+        for (Viewer viewer : viewers) {
+            if (viewer.isNew || !fresh.isEmpty()) {
+                viewer.send("news", viewer.isNew ? SceneText.news(now.past()) : news);
+            }
+            viewer.isNew = false;
+            viewer.send("moment", moments.computeIfAbsent(viewer.mayRead, may -> SceneText.moment(now, may)));
+        }
+    }
+
+    /** The next map is of another cluster, whatever its revision. */
+    synchronized void forgetMap() {
+        shownMap = null;
+    }
+}

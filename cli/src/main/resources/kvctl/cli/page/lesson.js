@@ -1,0 +1,84 @@
+import {freeze, goTo, show} from './picture.js';
+
+/** The slide of a lesson, below the picture. The server says what is on it. */
+const $ = id => document.getElementById(id);
+
+/** Until the picture shows what the lesson has just been told by the nodes. */
+const HOLD_AFTER_MS = 900;
+
+let slide = null;
+let holding = 0;
+let teacher = {tell() {}, after() {}};
+
+/** @param own {tell(line)} sends a line to the server; {after(name)} is the lesson that follows one, if there is one */
+export function teach(own) {
+  teacher = own;
+}
+
+/** @param next null: the lesson has ended */
+export function showSlide(next) {
+  const last = slide;
+  slide = next;
+  document.body.classList.toggle('teaching', !!slide);
+  $('lesson').hidden = $('leave').hidden = !slide;
+  if (!!slide?.holds !== !!last?.holds || slide?.command && slide.command !== last?.command) {
+    clearTimeout(holding);
+    holding = slide?.holds ? setTimeout(freeze, HOLD_AFTER_MS) : goTo(-1);
+  }
+  if (slide?.command !== last?.command || slide?.result !== last?.result) {
+    $('ran').textContent = slide?.command ? `${document.body.dataset.prefix ?? 'kvctl'} ${slide.command}` : '';
+    $('said').textContent = $('said').title = slide?.result ?? '';
+    $('said').className = '';
+  }
+  if (!slide) {
+    return;
+  }
+  if (slide.view && (slide.view !== last?.view || slide.step !== last?.step)) {
+    show(slide.view === 'shards' ? slide.view : Number(slide.view));
+  }
+  $('lesson').className = slide.waits;
+  $('lesson').querySelector('h2').textContent = slide.title + (slide.step ? ` · ${slide.step} of ${slide.steps}` : '');
+  const verdict = Object.assign(document.createElement('b'), {textContent: slide.verdict, className: slide.guess === slide.answer ? '' : 'wrong'});
+  $('lesson').querySelector('p').replaceChildren(verdict, ' ', slide.text);
+  $('choices').className = slide.answer ? 'answered' : '';
+  $('choices').replaceChildren(...choices(), ...ways());
+}
+
+function button(text, kind, line) {
+  return Object.assign(document.createElement('button'), {type: 'button', textContent: text, className: kind, disabled: !line, onclick: () => teacher.tell(line)});
+}
+
+/** All choices until the answer is known, then only that. */
+function choices() {
+  return slide.choices.map((text, i) => {
+    const kind = i + 1 === slide.answer ? 'right' : i + 1 === slide.guess ? 'guessed' : '';
+    return button(`${i + 1}  ${text}`, kind, slide.waits === 'guess' && `${slide.turn} ${i + 1}`);
+  }).filter((each, i) => !slide.answer || i + 1 === slide.answer);
+}
+
+/** How the teacher can go on; the first one is what Enter does. */
+function ways() {
+  const following = teacher.after(slide.name);
+  const again = kind => button('Start over', `${kind} own`, `begin ${slide.name}`);
+  const onward = kind => following ? button('Next lesson', `${kind} own`, `begin ${following}`) : button('End', `${kind} own`, 'end');
+  return {
+    agree: [button('Set it right', 'go own', `${slide.turn} yes`)],
+    next: [button('Next', 'go own', `${slide.turn} next`)],
+    done: [onward('go'), again('')],
+    failed: [again('go'), onward('')],
+  }[slide.waits] ?? [];
+}
+
+addEventListener('keydown', event => {
+  if (!slide || event.repeat || event.target.matches?.('input, [role=button], #menu *, dialog *') || event.ctrlKey || event.metaKey || event.altKey) {
+    return;
+  }
+  if (/^[1-9]$/.test(event.key) && slide.waits === 'guess') {
+    $('choices').children[event.key - 1]?.click();
+  } else if (event.key === 'PageDown' || event.key === 'Enter' && !event.target.matches?.('button:focus-visible')) {
+    slide.waits === 'guess' ? teacher.tell(`${slide.turn} none`) : $('choices').querySelector('.go')?.click();
+  } else {
+    return;
+  }
+  event.preventDefault();
+}, {capture: true});
