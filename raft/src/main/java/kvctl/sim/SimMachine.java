@@ -188,7 +188,7 @@ public final class SimMachine implements StateMachine {
         @Override
         public void write(byte[] chunk) {
             Invariant.check(open, "a closed snapshot takes no chunks");
-            received.writeBytes(chunk);
+            received.write(chunk, 0, chunk.length);
         }
 
         @Override
@@ -205,7 +205,8 @@ public final class SimMachine implements StateMachine {
             int stateBytes = HEADER_BYTES + snapshotBytes;
             Invariant.check(
                     bytes.capacity() >= stateBytes
-                            && ByteBuffer.wrap(dump(next, snapshotBytes)).equals(bytes.slice(0, stateBytes)),
+                            && ByteBuffer.wrap(dump(next, snapshotBytes))
+                                    .equals(ByteBuffer.wrap(bytes.array(), 0, stateBytes)),
                     "snapshot is whole");
             byte[] told = Arrays.copyOfRange(bytes.array(), stateBytes, bytes.capacity());
             Invariant.check(next.index() > state.index(), "no way back in time", next.index(), state.index());

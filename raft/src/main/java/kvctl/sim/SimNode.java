@@ -31,6 +31,7 @@ public final class SimNode extends SimProcess {
     private final Watcher watcher;
     private final TreeMap<Integer, SimMachine> machines = new TreeMap<>();
     private Turn turn;
+    private Outbox witness = (groupId, to, message) -> {};
 
     SimNode(int nodeId, Simulation simulation, SimDisk disk, Outbox outbox, Program program, Watcher watcher) {
         super(simulation, nodeId, "S" + nodeId);
@@ -47,6 +48,16 @@ public final class SimNode extends SimProcess {
     /** State of its replica of a group; only while it is up. */
     public RaftStatus status(int groupId) {
         return turn.status(groupId);
+    }
+
+    /** Its replicas, to be looked at; only while it is up. */
+    public Turn replicas() {
+        return turn;
+    }
+
+    /** Has each message that leaves this node shown to somebody first. */
+    public void show(Outbox newWitness) {
+        witness = newWitness;
     }
 
     /** See {@link Turn#risks}. */
@@ -67,7 +78,10 @@ public final class SimNode extends SimProcess {
     public void start() {
         begin();
         machines.clear();
-        turn = new Turn(nodeId(), disk, outbox);
+        turn = new Turn(nodeId(), disk, (groupId, to, message) -> {
+            witness.send(groupId, to, message);
+            outbox.send(groupId, to, message);
+        });
         program.start(this, turn, nowMs());
         begun();
     }
@@ -91,7 +105,7 @@ public final class SimNode extends SimProcess {
     }
 
     /** Does what a client asks for inside the next turn; it is dropped if the process is down. */
-    void execute(Consumer<Turn> request) {
+    public void execute(Consumer<Turn> request) {
         input(nowMs -> request.accept(turn));
     }
 

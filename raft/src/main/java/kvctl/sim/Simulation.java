@@ -1,6 +1,5 @@
 package kvctl.sim;
 
-import java.util.SplittableRandom;
 import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
 
@@ -47,7 +46,7 @@ public final class Simulation {
         for (int i = 0; i < subsystem.length(); i++) {
             mixed = Trace.mix(mixed, subsystem.charAt(i));
         }
-        return new SplittableRandom(mixed);
+        return new SplitMix(mixed);
     }
 
     /** Runs {@code action} in {@code delayUs} of virtual time, after everything already due at that instant. */

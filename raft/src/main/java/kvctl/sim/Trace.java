@@ -1,8 +1,6 @@
 package kvctl.sim;
 
-import java.lang.invoke.MethodHandles;
-import java.lang.invoke.VarHandle;
-import java.nio.ByteOrder;
+import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
@@ -14,8 +12,6 @@ import java.util.function.Supplier;
 public final class Trace {
     /** Rows that are kept; of a longer run the last ones. */
     private static final int ROWS_MAX = 20_000;
-
-    private static final VarHandle WORDS = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
 
     private final ArrayDeque<String> rows = new ArrayDeque<>();
     private long hash = 1;
@@ -107,9 +103,10 @@ public final class Trace {
     /** Mixes bytes into a running hash. */
     public static long mix(long hash, byte[] bytes) {
         long mixed = mix(hash, bytes.length);
+        ByteBuffer words = ByteBuffer.wrap(bytes);
         int i = 0;
         for (; i + 8 <= bytes.length; i += 8) {
-            mixed = mix(mixed, (long) WORDS.get(bytes, i));
+            mixed = mix(mixed, words.getLong(i));
         }
         for (; i < bytes.length; i++) {
             mixed = mix(mixed, bytes[i]);

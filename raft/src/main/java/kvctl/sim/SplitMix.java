@@ -1,0 +1,85 @@
+package kvctl.sim;
+
+import java.util.random.RandomGenerator;
+
+/**
+ * The dice of a simulation: SplitMix64 (Steele, Lea and Flood, 2014). Its bounded draws are spelled out, too, so that a seed is the
+ * same run on every Java and in a browser.
+ */
+final class SplitMix implements RandomGenerator {
+    private static final long GOLDEN_GAMMA = 0x9e3779b97f4a7c15L;
+
+    private long state;
+
+    SplitMix(long seed) {
+        state = seed;
+    }
+
+    @Override
+    public long nextLong() {
+        state += GOLDEN_GAMMA;
+        long mixed = (state ^ state >>> 30) * 0xbf58476d1ce4e5b9L;
+        mixed = (mixed ^ mixed >>> 27) * 0x94d049bb133111ebL;
+        return mixed ^ mixed >>> 31;
+    }
+
+    @Override
+    public int nextInt() {
+        state += GOLDEN_GAMMA;
+        long mixed = (state ^ state >>> 33) * 0x62a9d9ed799705f5L;
+        return (int) ((mixed ^ mixed >>> 28) * 0xcb24d0a5c88c35b3L >>> 32);
+    }
+
+    /** A draw from the last, incomplete multiple of the bound is made again, since it would favour small numbers. */
+    @Override
+    public int nextInt(int bound) {
+        requirePositive(bound);
+        if (Integer.bitCount(bound) == 1) {
+            return nextInt() & bound - 1;
+        }
+        int drawn;
+        do {
+            drawn = nextInt() >>> 1;
+        } while (drawn - drawn % bound > Integer.MAX_VALUE - (bound - 1));
+        return drawn % bound;
+    }
+
+    @Override
+    public long nextLong(long bound) {
+        requirePositive(bound);
+        if (Long.bitCount(bound) == 1) {
+            return nextLong() & bound - 1;
+        }
+        long drawn;
+        do {
+            drawn = nextLong() >>> 1;
+        } while (drawn - drawn % bound > Long.MAX_VALUE - (bound - 1));
+        return drawn % bound;
+    }
+
+    @Override
+    public int nextInt(int origin, int bound) {
+        return origin + nextInt(bound - origin);
+    }
+
+    @Override
+    public long nextLong(long origin, long bound) {
+        return origin + nextLong(bound - origin);
+    }
+
+    @Override
+    public boolean nextBoolean() {
+        return nextInt() < 0;
+    }
+
+    @Override
+    public double nextDouble() {
+        return (nextLong() >>> 11) / (double) (1L << 53);
+    }
+
+    private static void requirePositive(long bound) {
+        if (bound <= 0) {
+            throw new IllegalArgumentException("a bound is positive, not " + bound);
+        }
+    }
+}

@@ -1,0 +1,32 @@
+package kvctl.sim;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.Random;
+import java.util.SplittableRandom;
+import java.util.function.Function;
+import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Test;
+
+final class SplitMixTest {
+    /** The seeds that tests and pages name were found with the JDK's generator. */
+    @Test
+    void itDrawsWhatSplittableRandomDraws() {
+        Random cases = new Random(1);
+        for (int seed = 0; seed < 2000; seed++) {
+            int small = 1 + cases.nextInt(Integer.MAX_VALUE >> cases.nextInt(31));
+            long large = 1 + cases.nextLong(Long.MAX_VALUE >> cases.nextInt(63));
+            Function<RandomGenerator, List<Object>> draws = dice -> List.of(
+                    dice.nextInt(),
+                    dice.nextLong(),
+                    dice.nextInt(small),
+                    dice.nextLong(large),
+                    dice.nextInt(-7, small - 7),
+                    dice.nextLong(-7, large - 7),
+                    dice.nextBoolean(),
+                    dice.nextDouble());
+            assertThat(draws.apply(new SplitMix(seed))).isEqualTo(draws.apply(new SplittableRandom(seed)));
+        }
+    }
+}
