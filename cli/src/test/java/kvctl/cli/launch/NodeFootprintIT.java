@@ -14,6 +14,8 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.process.Fleet;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -21,11 +23,12 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a cluster costs that does nothing; prints the figures, and fails only where they are absurd. */
+/** What a cluster costs, idle and under load; prints the figures, and fails only where they are absurd. */
 @EnabledOnOs(OS.LINUX)
 @Tag("alone")
 final class NodeFootprintIT {
     private static final long IDLE_MS = 5_000;
+    private static final int PUTS = 150_000;
     private static final double TICKS_PER_SECOND = 100;
 
     @TempDir
@@ -69,6 +72,33 @@ final class NodeFootprintIT {
         } finally {
             kvctl.cleanUp();
         }
+    }
+
+    /** Processor time, unlike puts per second, is about the same on a busy machine. The limit leaves room for a slow one. */
+    @Tag("full")
+    @Test
+    void aPutCostsTheNodesLittleProcessorTime() throws Exception {
+        Kvctl kvctl = new Kvctl(temp);
+        try {
+            kvctl.up();
+            String[] bench = ("bench --clients 64 --mix 0/100 --keys 100000 --warmup 0 --ops " + PUTS).split(" ");
+            kvctl.run(bench).succeeds();
+            double before = cpuSeconds(kvctl.cluster("demo"));
+            kvctl.run(bench).succeeds();
+            double perPutUs = (cpuSeconds(kvctl.cluster("demo")) - before) * 1e6 / PUTS;
+            System.out.printf("a put costs three nodes %.0f µs of processor time%n", perPutUs);
+            assertThat(perPutUs).isBetween(1.0, 200.0);
+        } finally {
+            kvctl.cleanUp();
+        }
+    }
+
+    private static double cpuSeconds(ClusterDir cluster) throws IOException {
+        double sum = 0;
+        for (Endpoints.Node node : cluster.endpoints().nodes()) {
+            sum += cpuSeconds(new Fleet(cluster).pid(node.name()));
+        }
+        return sum;
     }
 
     private static long elapsedMs(long startNs) {
