@@ -34,6 +34,7 @@
 
     <netty.version>4.2.20.Final</netty.version>
     <jackson.version>2.22.4</jackson.version>
+    <teavm.version>0.16.0</teavm.version>
     <!-- .checks.xml does it for all. -->
     <spotless.skip>true</spotless.skip>
 
@@ -122,6 +123,11 @@
         <groupId>org.jline</groupId>
         <artifactId>jline</artifactId>
         <version>3.30.16</version>
+      </dependency>
+      <dependency>
+        <groupId>org.teavm</groupId>
+        <artifactId>teavm-jso</artifactId>
+        <version>${teavm.version}</version>
       </dependency>
       <dependency>
         <groupId>org.hdrhistogram</groupId>

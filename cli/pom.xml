@@ -35,6 +35,18 @@
       <artifactId>HdrHistogram</artifactId>
     </dependency>
     <dependency>
+      <!-- Java's library for the browser, and how scripts call Java. Only the compiler of the simulated page needs them. -->
+      <groupId>org.teavm</groupId>
+      <artifactId>teavm-classlib</artifactId>
+      <version>${teavm.version}</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.teavm</groupId>
+      <artifactId>teavm-jso</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
       <groupId>kvctl</groupId>
       <artifactId>node</artifactId>
       <version>${project.version}</version>
@@ -72,6 +84,27 @@
         </configuration>
       </plugin>
       <plugin>
+        <groupId>org.teavm</groupId>
+        <artifactId>teavm-maven-plugin</artifactId>
+        <version>${teavm.version}</version>
+        <executions>
+          <execution>
+            <phase>process-classes</phase>
+            <goals>
+              <goal>compile</goal>
+            </goals>
+            <configuration>
+              <mainClass>kvctl.cli.browser.BrowserMain</mainClass>
+              <targetDirectory>${project.build.directory}/browser</targetDirectory>
+              <targetFileName>core.js</targetFileName>
+              <jsModuleType>ES2015</jsModuleType>
+              <minifying>true</minifying>
+              <optimizationLevel>SIMPLE</optimizationLevel>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
         <artifactId>maven-shade-plugin</artifactId>
         <executions>
           <execution>
@@ -98,6 +131,7 @@
                     <exclude>META-INF/native-image/**</exclude>
                     <exclude>META-INF/*.kotlin_module</exclude>
                     <exclude>LICENSE*</exclude>
+                    <exclude>org/teavm/**</exclude>
                   </excludes>
                 </filter>
                 <filter>
@@ -162,6 +196,24 @@
       <plugin>
         <artifactId>maven-antrun-plugin</artifactId>
         <executions>
+          <execution>
+            <!-- The simulated page as one file. It goes into the jar, too. -->
+            <id>page</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>run</goal>
+            </goals>
+            <configuration>
+              <target>
+                <exec executable="${java.home}/bin/java" dir="${project.basedir}" failonerror="true">
+                  <arg file="${project.basedir}/src/main/browser/OneFile.java"/>
+                  <arg file="${project.build.directory}/browser/core.js"/>
+                  <arg file="${project.build.directory}/raft.html"/>
+                </exec>
+                <copy file="${project.build.directory}/raft.html" todir="${project.build.outputDirectory}/kvctl/cli/page"/>
+              </target>
+            </configuration>
+          </execution>
           <execution>
             <!-- The command: a script that finds java, and behind it the jar. -->
             <id>command</id>

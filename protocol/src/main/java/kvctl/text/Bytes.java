@@ -27,7 +27,8 @@ public final class Bytes {
                 out.write(c - 0xdc00);
             } else {
                 int end = i + Character.charCount(text.codePointAt(i));
-                out.writeBytes(text.substring(i, end).getBytes(StandardCharsets.UTF_8));
+                byte[] character = text.substring(i, end).getBytes(StandardCharsets.UTF_8);
+                out.write(character, 0, character.length);
                 i = end - 1;
             }
         }

@@ -22,7 +22,7 @@ public final class OddCharacter {
         boolean isSeen = !Character.isSpaceChar(character)
                 && !Character.isISOControl(character)
                 && !Character.isIdentifierIgnorable(character);
-        return isSeen ? Character.toString(character) + " (" + number + ")" : number;
+        return isSeen ? String.valueOf(Character.toChars(character)) + " (" + number + ")" : number;
     }
 
     /** The first one in the text that is not ASCII, as above; null if there is none. */
@@ -78,7 +78,7 @@ public final class OddCharacter {
             return LIGATURES[c - 0xfb00];
         }
         boolean isWide = c >= 0xff01 && c <= 0xff5e && !Character.isLetterOrDigit(c);
-        return isWide ? Character.toString(c - 0xfee0) : c == 0x2026 ? "..." : null;
+        return isWide ? String.valueOf((char) (c - 0xfee0)) : c == 0x2026 ? "..." : null;
     }
 
     /** A clause that names an odd character, and says what to do where it has no meaning. */

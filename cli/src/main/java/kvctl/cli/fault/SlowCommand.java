@@ -6,7 +6,6 @@ import kvctl.cli.print.Column;
 import kvctl.cli.print.Rows;
 import kvctl.cli.shell.Shell;
 import kvctl.cluster.SlowMotion;
-import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -24,7 +23,7 @@ public final class SlowCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "FACTOR",
             defaultValue = "10",
-            description = "How many times slower, up to 100 (default 10); or off.")
+            description = "How many times slower, up to 1000 (default 10); or off.")
     private String word;
 
     public SlowCommand(Shell shell) {
@@ -33,7 +32,7 @@ public final class SlowCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        int factor = factor();
+        int factor = SlowMotion.factor(word);
         SlowMotion.set(new Places(shell).faults(), factor);
         try (Rows rows = shell.done("slow", Column.number("times_slower"))) {
             rows.row(factor);
@@ -42,15 +41,5 @@ public final class SlowCommand implements Callable<Integer> {
             shell.note("undo: kvctl slow off");
         }
         return 0;
-    }
-
-    private int factor() {
-        String number = word.equals("off") ? "1" : word.equals("on") ? "10" : word.replaceFirst("[x×]$", "");
-        int factor = number.matches("[0-9]{1,3}") ? Integer.parseInt(number) : 0;
-        if (factor < 1 || factor > SlowMotion.FACTOR_MOST) {
-            throw UserException.usage(
-                    "The factor must be a whole number from 1 to 100, or off, not '" + word + "'.", "kvctl slow 10");
-        }
-        return factor;
     }
 }

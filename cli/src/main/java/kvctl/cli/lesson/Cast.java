@@ -4,15 +4,14 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BiFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import kvctl.cli.options.Places;
-import kvctl.cli.shell.Shell;
+import kvctl.cli.live.Moment;
 import kvctl.client.RequestId;
-import kvctl.cluster.SlowMotion;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import kvctl.text.Bytes;
@@ -30,24 +29,26 @@ final class Cast {
     /** Lists that are one word in a command. */
     private static final Set<String> SIDES = Set.of("half", "rest", "minority");
 
-    private final Shell shell;
+    private final LessonCluster cluster;
+    private final Stage stage;
     private final ShardMap.Group group;
     private final Map<String, List<String>> names = new HashMap<>();
 
     /** @throws UserException if the group of the lessons' key is too small, or has no leader */
-    Cast(Shell shell) {
-        this.shell = shell;
-        Places places = new Places(shell);
-        ShardMap map = places.map();
+    Cast(LessonCluster cluster, Stage stage) {
+        this.cluster = cluster;
+        this.stage = stage;
+        ShardMap map = cluster.map();
         int shard = Shards.of(Bytes.of(KEY), map.shardGroups().length);
         group = map.group(map.shardGroups()[shard]);
-        String leader = group == null || group.nodeIds().size() < LEAST ? null : places.leader(group);
+        String leader = group == null || group.nodeIds().size() < LEAST ? null : leader();
         if (leader == null) {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "Lessons need a group of at least three nodes with a leader.",
                     "kvctl cluster up");
         }
+        cluster.requireRelease(group.nodeIds());
         List<String> followers = group.nodeIds().stream()
                 .map(map::nodeName)
                 .filter(node -> !node.equals(leader))
@@ -113,21 +114,31 @@ final class Cast {
     }
 
     private String replace(String text, BiFunction<String, List<String>, String> joined) {
-        return NAME.matcher(text)
-                .replaceAll(found -> Matcher.quoteReplacement(joined.apply(found.group(1), values(found.group(1)))));
+        StringBuilder named = new StringBuilder();
+        int end = 0;
+        for (Matcher name = NAME.matcher(text); name.find(); end = name.end()) {
+            named.append(text, end, name.start()).append(joined.apply(name.group(1), values(name.group(1))));
+        }
+        return named.append(text, end, text.length()).toString();
     }
 
     private List<String> values(String name) {
         return switch (name) {
-            case "now" -> {
-                String leader = new Places(shell).leader(group);
-                yield List.of(leader == null ? "nobody" : leader);
-            }
-            case "faults" ->
-                shell.connection().view(null).faults().stream()
-                        .filter(id -> !id.equals(SlowMotion.ID))
-                        .toList();
+            case "now" -> List.of(Objects.requireNonNullElse(leader(), "nobody"));
+            case "faults" -> stage.faults();
             default -> names.get(name);
         };
+    }
+
+    /** Null if none is elected in time. */
+    private String leader() {
+        String[] found = new String[1];
+        cluster.await(() -> {
+            Moment now = cluster.look();
+            int leaderId = now.leader(group.groupId());
+            found[0] = leaderId == 0 ? null : now.map().nodeName(leaderId);
+            return leaderId != 0;
+        });
+        return found[0];
     }
 }

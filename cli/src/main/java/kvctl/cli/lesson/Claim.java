@@ -11,9 +11,7 @@ import java.util.regex.Pattern;
 import java.util.stream.LongStream;
 import kvctl.cli.live.EntryTexts;
 import kvctl.cli.live.GroupLogs;
-import kvctl.cli.live.NodeLook;
-import kvctl.cli.shell.Connection;
-import kvctl.cluster.view.ClusterView;
+import kvctl.cli.live.Moment;
 import kvctl.protocol.NodeSight.Replica;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
@@ -21,7 +19,8 @@ import kvctl.protocol.Voice;
 
 /** Holds a sentence of a lesson against what the nodes say, so that no class is told something that did not happen. */
 final class Claim {
-    private static final int ENTRIES = 20;
+    /** Of each log, so many are looked at. */
+    static final int ENTRIES = 20;
 
     /** The sentences that are understood. A list of nodes has commas between them. */
     private static final Map<String, BiPredicate<Claim, Matcher>> FORMS = Map.of(
@@ -51,7 +50,10 @@ final class Claim {
             "a majority holds (\\S+)",
             (now, words) -> now.holders(words.group(1)) >= now.group.majority(),
             "(\\S+) holds no (\\S+)",
-            (now, words) -> now.all(words.group(1), replica -> !now.holds(replica, words.group(2))));
+            (now, words) -> now.all(
+                    words.group(1),
+                    replica ->
+                            now.texts.of(replica, replica.lastIndex()) != null && !now.holds(replica, words.group(2))));
 
     private final ShardMap map;
     private final ShardMap.Group group;
@@ -62,28 +64,25 @@ final class Claim {
     private final GroupLogs logs;
     private final EntryTexts texts;
 
-    private Claim(Connection connection, int groupId) {
-        map = connection.newestMap();
+    private Claim(Moment now, int groupId) {
+        map = now.map();
         group = map.group(groupId);
-        NodeLook.all(connection, map, id -> Long.MAX_VALUE, ClusterView.NODE_MS).forEach((place, look) -> {
-            if (look.replica(groupId) != null && group.nodeIds().contains(place.nodeId())) {
-                replicas.put(place.name(), look.replica(groupId));
+        now.replicas(groupId).forEach((id, replica) -> {
+            if (group.nodeIds().contains(id)) {
+                replicas.put(map.nodeName(id), replica);
             }
         });
         logs = GroupLogs.of(List.copyOf(replicas.values()), List.of());
-        List<Integer> answering = group.nodeIds().stream()
-                .filter(id -> replicas.containsKey(map.nodeName(id)))
-                .toList();
         texts = new EntryTexts(
-                NodeLook.ofEach(connection, answering, (client, id) -> EntryTexts.ask(client, id, ENTRIES)));
+                now.nodes().values().stream().map(Moment.Seen::entries).toList());
     }
 
-    /** Asks the nodes of the group. @throws IllegalArgumentException if the sentence has none of the forms */
-    static boolean isTrue(String sentence, Connection connection, int groupId) {
+    /** @throws IllegalArgumentException if the sentence has none of the forms */
+    static boolean isTrue(String sentence, Moment now, int groupId) {
         for (Map.Entry<String, BiPredicate<Claim, Matcher>> form : FORMS.entrySet()) {
             Matcher words = Pattern.compile(form.getKey()).matcher(sentence);
             if (words.matches()) {
-                return form.getValue().test(new Claim(connection, groupId), words);
+                return form.getValue().test(new Claim(now, groupId), words);
             }
         }
         throw new IllegalArgumentException("no claim: " + sentence);

@@ -7,8 +7,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import kvctl.cli.lesson.Audience.Wish;
-import kvctl.cli.shell.Runner;
-import kvctl.cli.shell.Shell;
+import kvctl.cli.lesson.LessonCluster.Manner;
 import kvctl.cluster.SlowMotion;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
@@ -20,7 +19,7 @@ public final class Classroom {
 
     private static final Pattern COMMAND = Pattern.compile("(other client: )?(.*?)(?: => (?:exit (\\d+)|(.*)))?");
 
-    private final Shell shell;
+    private final LessonCluster cluster;
     private final Lesson lesson;
     private final Audience audience;
     private final BooleanSupplier isStopped;
@@ -29,16 +28,13 @@ public final class Classroom {
     private int asked;
     private int right;
 
-    /**
-     * @param commands run in that shell
-     * @param isStopped somebody wants the lesson to end
-     */
-    public Classroom(Shell shell, Runner commands, Lesson lesson, Audience audience, BooleanSupplier isStopped) {
-        this.shell = shell;
+    /** @param isStopped somebody wants the lesson to end */
+    public Classroom(LessonCluster cluster, Lesson lesson, Audience audience, BooleanSupplier isStopped) {
+        this.cluster = cluster;
         this.lesson = lesson;
         this.audience = audience;
         this.isStopped = isStopped;
-        this.stage = new Stage(shell, commands);
+        this.stage = new Stage(cluster);
     }
 
     /**
@@ -59,26 +55,31 @@ public final class Classroom {
 
     /** A lesson breaks a sound cluster: what is left of somebody's last experiment would give other answers. */
     private boolean isReady() {
-        if (lesson.needsTwoGroups() && stage.areMovesPaused()) {
+        String broken = stage.broken();
+        requireMoves();
+        if (broken != null) {
+            if (!audience.agreesToMend("The cluster is not ready for a lesson: " + broken + ".")) {
+                return false;
+            }
+            stage.mend();
+            requireMoves();
+        }
+        return !isStopped.getAsBoolean();
+    }
+
+    private void requireMoves() {
+        ShardMap map = lesson.needsTwoGroups() ? cluster.map() : null;
+        if (map != null && map.steering().paused()) {
             throw new UserException(
                     ExitCode.CONFLICT, "This lesson moves a shard, but moves are paused.", "kvctl migrate resume");
         }
-        String broken = stage.broken();
-        if (broken == null) {
-            return true;
-        }
-        boolean agrees = audience.agreesToMend("The cluster is not ready for a lesson: " + broken + ".");
-        if (agrees) {
-            stage.mend();
-        }
-        return agrees && isReady();
     }
 
     private Wish giveOnce() {
         List<String> undo = new ArrayList<>(List.of("delete " + Cast.KEY));
         try {
             lendGroup(undo);
-            cast = new Cast(shell);
+            cast = new Cast(cluster, stage);
             undo.addAll(0, lesson.end().stream().map(cast::inCommand).toList());
             stage.slow(stage.usual());
             audience.begin(lesson.title(), cast.groupId());
@@ -94,14 +95,14 @@ public final class Classroom {
     }
 
     private void lendGroup(List<String> undo) {
-        ShardMap map = shell.connection().freshMap();
+        ShardMap map = cluster.map();
         if (lesson.needsTwoGroups() && map.dataGroups().size() == 1) {
             String nodes = map.dataGroups().get(0).nodeIds().stream()
                     .map(map::nodeName)
                     .collect(Collectors.joining(" "));
             audience.say("This lesson needs two groups. A second one joins, and leaves again at the end.\n");
             String second = map.group("g2") == null ? "g2" : "g3";
-            undo.add("leave " + second + " --wait");
+            undo.addAll(List.of("wait migrated", "leave " + second + " --wait"));
             stage.slow(1);
             stage.require("join " + second + " " + nodes + " --wait");
         }
@@ -119,10 +120,12 @@ public final class Classroom {
             guess = reply.guess();
         }
         for (String action : step.actions()) {
-            act(action.charAt(0), action.substring(2));
-            if (isStopped.getAsBoolean()) {
-                return Wish.END;
+            if (!isStopped.getAsBoolean()) {
+                act(action.charAt(0), action.substring(2));
             }
+        }
+        if (isStopped.getAsBoolean()) {
+            return Wish.END;
         }
         if (!step.ask().isEmpty()) {
             boolean isRight = guess != null && guess == step.answer();
@@ -148,7 +151,8 @@ public final class Classroom {
             direct(line);
         } else {
             audience.awaits(cast.inSentence(line));
-            if (!stage.confirms(cast.inCommand(line), cast.groupId(), isStopped)) {
+            String claim = cast.inCommand(line);
+            if (!cluster.await(() -> isStopped.getAsBoolean() || Claim.isTrue(claim, cluster.look(), cast.groupId()))) {
                 throw unexpected("the nodes do not confirm that " + cast.inSentence(line) + ".");
             }
             audience.awaits(null);
@@ -178,7 +182,7 @@ public final class Classroom {
         parts.matches();
         String command = parts.group(2);
         audience.runs(command);
-        Stage.Ran ran = stage.run(command, parts.group(1) != null);
+        LessonCluster.Ran ran = cluster.run(command, parts.group(1) == null ? Manner.SHOWN : Manner.BY_OTHER);
         audience.ran(ran.printed(), ran.problem());
         int code = parts.group(3) == null ? 0 : Integer.parseInt(parts.group(3));
         String printed = parts.group(4);

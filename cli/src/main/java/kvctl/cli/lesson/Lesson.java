@@ -6,6 +6,7 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import kvctl.cli.words.Words;
 import kvctl.text.UserException;
 
@@ -49,10 +50,16 @@ public record Lesson(String name, String title, List<Step> steps, List<String> e
 
     /** As {@code lessons.txt} has them, in the order of the lecture: a blank line ends a step. */
     public static List<Lesson> all() {
+        return of(text());
+    }
+
+    /** As above, where there are no resources. */
+    public static List<Lesson> of(String text) {
         List<Lesson> all = new ArrayList<>();
-        for (String block : text().split("\n\n+")) {
-            List<String> lines =
-                    block.lines().filter(line -> !line.startsWith("#")).toList();
+        for (String block : text.split("\n\n+")) {
+            List<String> lines = Stream.of(block.split("\n"))
+                    .filter(line -> !line.startsWith("#"))
+                    .toList();
             if (block.startsWith("== ")) {
                 String[] words = block.substring("== ".length()).strip().split(": ", 2);
                 all.add(new Lesson(words[0], words[1], new ArrayList<>(), new ArrayList<>()));
@@ -66,8 +73,7 @@ public record Lesson(String name, String title, List<Step> steps, List<String> e
     }
 
     /** @throws UserException if there is none of that name */
-    public static Lesson named(String name) {
-        List<Lesson> all = all();
+    public static Lesson named(List<Lesson> all, String name) {
         List<String> names = all.stream().map(Lesson::name).toList();
         if (!names.contains(name)) {
             throw UserException.usage(
@@ -77,9 +83,16 @@ public record Lesson(String name, String title, List<Step> steps, List<String> e
         return all.get(names.indexOf(name));
     }
 
+    /** Its commands as they are written. */
+    public List<String> commands() {
+        return steps.stream()
+                .flatMap(step -> marked(step.actions(), "$ ").stream())
+                .toList();
+    }
+
     /** It moves a shard to another group. */
     boolean needsTwoGroups() {
-        return steps.stream().flatMap(step -> step.actions().stream()).anyMatch(line -> line.contains("{other}"));
+        return commands().stream().anyMatch(line -> line.contains("{other}"));
     }
 
     private static String text() {

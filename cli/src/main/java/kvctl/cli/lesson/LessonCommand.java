@@ -55,11 +55,11 @@ public final class LessonCommand implements Callable<Integer> {
             }
             return 0;
         }
-        Lesson lesson = Lesson.named(name);
+        Lesson lesson = Lesson.named(Lesson.all(), name);
         Runner own = commands.on(shell); // A check that runs in this shell already is none of the lesson's.
         try (Stop stop = new Stop(shell)) {
             Audience audience = new TerminalAudience(shell, auto, stop::isAsked);
-            String score = new Classroom(shell, own, lesson, audience, stop::isAsked).give();
+            String score = new Classroom(new ShellCluster(shell, own), lesson, audience, stop::isAsked).give();
             int code = stop.code();
             if (code == 0 && score != null) {
                 shell.console().line("\n" + score);

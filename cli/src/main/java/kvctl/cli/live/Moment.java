@@ -75,7 +75,8 @@ public record Moment(String cluster, ShardMap map, Map<Integer, Seen> nodes, Lis
         return Majority.of(group, replicas(group.groupId()), Walls.rules(inForce(), false));
     }
 
-    private Map<Integer, NodeSight.Replica> replicas(int groupId) {
+    /** Of the nodes that answer, by id. */
+    public Map<Integer, NodeSight.Replica> replicas(int groupId) {
         Map<Integer, NodeSight.Replica> replicas = new LinkedHashMap<>();
         for (ShardMap.Node place : map.nodes()) {
             NodeSight.Replica replica = node(place.nodeId()).replica(groupId);

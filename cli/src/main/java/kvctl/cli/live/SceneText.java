@@ -9,16 +9,16 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
 import kvctl.cli.print.Json;
-import kvctl.cli.print.Keys;
 import kvctl.cluster.SlowMotion;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
 import kvctl.protocol.Shards;
+import kvctl.text.Bytes;
 
 /** What the page is told, as JSON in one line. Nodes and groups go by their ids. */
-final class SceneText {
+public final class SceneText {
     private static final int SAMPLES_MOST = 10_000;
 
     private SceneText() {}
@@ -28,7 +28,7 @@ final class SceneText {
     }
 
     /** Which groups and nodes there are, and who owns which shard. */
-    static String map(String cluster, ShardMap map) {
+    public static String map(String cluster, ShardMap map) {
         Json json = new Json().open('{');
         json.name("rev").number(map.revision()).name("number").number(map.number());
         json.name("cluster").text(cluster).name("groups").open('[');
@@ -61,14 +61,14 @@ final class SceneText {
     private static String sample(ShardMap map, int groupId) {
         for (int i = 1; i < SAMPLES_MOST && groupId != ShardMap.CONTROLLER; i++) {
             String key = "key" + i;
-            if (map.shardGroups()[Shards.of(Keys.of(key), map.shardGroups().length)] == groupId) {
+            if (map.shardGroups()[Shards.of(Bytes.of(key), map.shardGroups().length)] == groupId) {
                 return key;
             }
         }
         return null;
     }
 
-    static String news(Collection<LiveCluster.Happened> all) {
+    public static String news(Collection<LiveCluster.Happened> all) {
         Json json = new Json().open('[');
         for (LiveCluster.Happened each : all) {
             NodeSight.Event event = each.event();
@@ -82,9 +82,9 @@ final class SceneText {
     }
 
     /** @param mayRead which texts of entries are in it */
-    static String moment(Moment now, Predicate<String> mayRead) {
+    public static String moment(Moment now, long atMs, Predicate<String> mayRead) {
         ShardMap map = now.map();
-        Json json = new Json().open('{').name("at").number(System.currentTimeMillis());
+        Json json = new Json().open('{').name("at").number(atMs);
         json.name("rev").number(map.revision()).name("slow").number(SlowMotion.factor(now.inForce()));
         json.name("nodes").open('[');
         Map<Integer, GroupLogs> logs = logs(now);

@@ -44,15 +44,24 @@ public final class Viewers {
             return isLost;
         }
 
-        private void send(String kind, String data) {
-            isLost |= !waiting.offer("event: " + kind + "\ndata: " + data + "\n\n");
+        /** A page whose network is gone is noticed only minutes later; until then it holds no memory. */
+        private void send(String message) {
+            isLost = isLost || !waiting.offer(message);
+            if (isLost) {
+                waiting.clear();
+            }
         }
+    }
+
+    /** Made once for all pages, which may be hundreds. */
+    private static String message(String kind, String data) {
+        return "event: " + kind + "\ndata: " + data + "\n\n";
     }
 
     /** @param mayRead which texts of entries the page is shown */
     public synchronized Viewer open(Predicate<String> mayRead) {
         Viewer viewer = new Viewer(mayRead);
-        standing.forEach(viewer::send);
+        standing.values().forEach(viewer::send);
         viewers.add(viewer);
         return viewer;
     }
@@ -67,13 +76,13 @@ public final class Viewers {
 
     /** Tells all pages, also those that are opened later. @param data JSON in one line */
     public synchronized void tell(String kind, String data) {
-        standing.put(kind, data);
-        viewers.forEach(viewer -> viewer.send(kind, data));
+        standing.put(kind, message(kind, data));
+        viewers.forEach(viewer -> viewer.send(standing.get(kind)));
     }
 
     /** Tells the pages why the picture stands still. */
     void broken(String why) {
-        viewers.forEach(viewer -> viewer.send("broken", SceneText.line(why)));
+        viewers.forEach(viewer -> viewer.send(message("broken", SceneText.line(why))));
     }
 
     /** @param fresh the part of the moment's past that was not shown before */
@@ -82,14 +91,15 @@ public final class Viewers {
             shownMap = now.map();
             tell("map", SceneText.map(now.cluster(), shownMap));
         }
-        String news = SceneText.news(fresh);
+        String news = message("news", SceneText.news(fresh));
         Map<Predicate<String>, String> moments = new HashMap<>();
         for (Viewer viewer : viewers) {
             if (viewer.isNew || !fresh.isEmpty()) {
-                viewer.send("news", viewer.isNew ? SceneText.news(now.past()) : news);
+                viewer.send(viewer.isNew ? message("news", SceneText.news(now.past())) : news);
             }
             viewer.isNew = false;
-            viewer.send("moment", moments.computeIfAbsent(viewer.mayRead, may -> SceneText.moment(now, may)));
+            viewer.send(moments.computeIfAbsent(
+                    viewer.mayRead, may -> message("moment", SceneText.moment(now, System.currentTimeMillis(), may))));
         }
     }
 

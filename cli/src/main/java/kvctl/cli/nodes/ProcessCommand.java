@@ -112,7 +112,7 @@ public final class ProcessCommand implements Callable<Integer> {
             names.forEach(node -> oldPids.put(node, fleet.pid(node)));
             act(dir, topology, nodes, waitMs);
             if (!verb.interrupts() || verb == NodeVerb.RESTART) {
-                keepSlowMotion(before);
+                alignSlowMotion(before, nodes);
             }
             Cost cost = Cost.NOTHING;
             Map<String, List<String>> led = new TreeMap<>();
@@ -268,9 +268,12 @@ public final class ProcessCommand implements Callable<Integer> {
     }
 
     /** @param before what the nodes said before some of them came back */
-    private void keepSlowMotion(Survey before) {
-        if (before.answers().values().stream().anyMatch(node -> node.faults().contains(SlowMotion.ID))) {
-            SlowMotion.extend(new Places(shell).faults());
+    private void alignSlowMotion(Survey before, List<Topology.Node> back) {
+        boolean isSlow = before.answers().values().stream()
+                .anyMatch(node -> node.faults().contains(SlowMotion.ID));
+        boolean mayHaveBeen = verb == NodeVerb.RESUME && back.get(0).settings().faults();
+        if (isSlow || mayHaveBeen && !before.answers().isEmpty()) {
+            SlowMotion.align(new Places(shell).faults(), before.answers().keySet());
         }
     }
 

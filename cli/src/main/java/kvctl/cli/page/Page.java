@@ -4,6 +4,8 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.Map;
 import java.util.function.UnaryOperator;
+import kvctl.cli.lesson.Lesson;
+import kvctl.cli.lesson.PageLessons;
 import kvctl.cli.live.LiveCluster;
 import kvctl.cli.print.Json;
 import kvctl.cli.shell.Runner;
@@ -16,6 +18,10 @@ import kvctl.text.UserException;
 final class Page implements AutoCloseable {
     private final LiveCluster cluster;
     private final PageLessons lessons;
+
+    /** Ctrl-C in the middle of a lesson leaves a sound cluster, too. */
+    private final Thread atExit;
+
     private PageServer own;
     private PageServer guests;
 
@@ -29,7 +35,9 @@ final class Page implements AutoCloseable {
         cluster = new LiveCluster(() -> Target.find(env, settings));
         cluster.viewers().tell("prefix", new Json().text(kvctl).toString());
         PageShell shell = new PageShell(commands, settings, env);
-        lessons = new PageLessons(shell, cluster.viewers());
+        lessons = new PageLessons(Lesson.all(), shell::forLesson, cluster.viewers()::tell);
+        atExit = new Thread(lessons::end, "kvctl-lesson-exit");
+        Runtime.getRuntime().addShutdownHook(atExit);
         try {
             own = serve(new InetSocketAddress("127.0.0.1", port), Map.of("run", shell::run, "lesson", lessons::obey));
         } catch (IOException e) {
@@ -69,7 +77,8 @@ final class Page implements AutoCloseable {
 
     @Override
     public void close() {
-        lessons.close();
+        lessons.end();
+        Runtime.getRuntime().removeShutdownHook(atExit);
         if (own != null) {
             own.close();
         }

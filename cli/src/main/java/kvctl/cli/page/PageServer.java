@@ -12,8 +12,10 @@ import java.net.InetSocketAddress;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import kvctl.cli.live.Viewers;
@@ -32,7 +34,7 @@ final class PageServer implements AutoCloseable {
 
     /** Of this page alone; the others are those of every picture. */
     private static final Set<String> FILES =
-            Set.of("picture.html", "ui.js", "feed.js", "lesson.js", "past.js", "save.js", "replay.js");
+            Set.of("picture.html", "ui.js", "feed.js", "server.js", "lesson.js", "past.js", "save.js", "replay.js");
 
     private static final Predicate<String> ALL_ENTRIES = text -> true;
 
@@ -41,7 +43,11 @@ final class PageServer implements AutoCloseable {
             text -> text.matches("no-op|members|map|delete lesson|lesson\\+?=.*");
 
     private final HttpServer server;
-    private final ExecutorService threads = Executors.newCachedThreadPool(PageServer::thread);
+
+    /** One for each open page, and some for files and commands; a request beyond them is dropped (HAZARDS A1). */
+    private final ExecutorService threads = new ThreadPoolExecutor(
+            0, 2 * GUESTS_MOST, 1, TimeUnit.MINUTES, new SynchronousQueue<>(), PageServer::thread);
+
     private final String host;
     private final PageGuard guard;
     private final Semaphore pages;
@@ -50,6 +56,7 @@ final class PageServer implements AutoCloseable {
 
     /**
      * @param address port 0: any that is free
+     * @param viewers null: the page needs no cluster
      * @param orders by their paths, each from the body of a POST to JSON; none: the page is for guests, who only watch
      * @throws IOException if the port can't be had
      */
@@ -61,10 +68,16 @@ final class PageServer implements AutoCloseable {
         guard = new PageGuard(isForGuests());
         pages = new Semaphore(isForGuests() ? GUESTS_MOST : PAGES_MOST);
         System.setProperty("sun.net.httpserver.nodelay", "true"); // Ten small messages a second must not wait.
+        System.setProperty("sun.net.httpserver.maxReqTime", "30"); // Seconds for a request to arrive.
         server = HttpServer.create(address, 0);
         server.setExecutor(threads);
         server.createContext("/", this::answer);
         server.start();
+    }
+
+    /** Serves the one file that has the page and its simulated cluster. */
+    static PageServer simulated(InetSocketAddress address) throws IOException {
+        return new PageServer(address, null, Map.of());
     }
 
     private static Thread thread(Runnable body) {
@@ -109,7 +122,11 @@ final class PageServer implements AutoCloseable {
     private void answer(HttpExchange exchange, String path) throws IOException {
         String method = exchange.getRequestMethod();
         PictureFile file = method.equals("GET") ? file(path) : null;
-        if (path.equals("events") && method.equals("GET")) {
+        if (viewers == null) {
+            exchange.getResponseHeaders()
+                    .set("Content-Security-Policy", "frame-ancestors 'none'"); // The file has the rest.
+            send(exchange, 200, "text/html", resource("raft.html"));
+        } else if (path.equals("events") && method.equals("GET")) {
             events(exchange);
         } else if (orders.containsKey(path) && method.equals("POST")) {
             obey(exchange, orders.get(path));
@@ -126,8 +143,12 @@ final class PageServer implements AutoCloseable {
         if (!FILES.contains(name)) {
             return PictureFile.find(name);
         }
+        return new PictureFile(name.endsWith(".js") ? "text/javascript" : "text/html", resource(name));
+    }
+
+    private static byte[] resource(String name) throws IOException {
         try (InputStream in = PageServer.class.getResourceAsStream(name)) {
-            return new PictureFile(name.endsWith(".js") ? "text/javascript" : "text/html", in.readAllBytes());
+            return in.readAllBytes();
         }
     }
 

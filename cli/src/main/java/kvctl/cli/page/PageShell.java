@@ -5,6 +5,8 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Map;
+import kvctl.cli.lesson.LessonCluster;
+import kvctl.cli.lesson.ShellCluster;
 import kvctl.cli.print.Console;
 import kvctl.cli.print.Json;
 import kvctl.cli.shell.CommandRun;
@@ -28,19 +30,16 @@ final class PageShell {
         this.env = env;
     }
 
-    /** A shell of its own for something that is done on the page, and that nobody reads the output of. */
-    Shell open() {
-        return open(OutputStream.nullOutputStream(), OutputStream.nullOutputStream());
+    /** The cluster for a lesson, in a shell of its own whose output nobody reads. */
+    LessonCluster forLesson() {
+        Shell shell = open(OutputStream.nullOutputStream(), OutputStream.nullOutputStream());
+        return new ShellCluster(shell, commands.on(shell));
     }
 
     private Shell open(OutputStream out, OutputStream err) {
         Shell shell = new Shell(Console.caught(out, err, env), settings);
         shell.takeInput();
         return shell;
-    }
-
-    Runner commands(Shell shell) {
-        return commands.on(shell);
     }
 
     /** Runs a command line; any thread. Returns JSON: its exit code, its errors, and what it has read. */

@@ -1,5 +1,6 @@
 package kvctl.cli.page;
 
+import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.concurrent.Callable;
 import java.util.regex.Matcher;
@@ -12,6 +13,7 @@ import kvctl.cli.shell.Settings;
 import kvctl.cli.shell.Shell;
 import kvctl.cli.shell.Target;
 import kvctl.cli.words.Words;
+import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -56,6 +58,11 @@ public final class UiCommand implements Callable<Integer> {
                             + "no keys or values but those of lessons.")
     private String share;
 
+    @Option(
+            names = "--simulated",
+            description = "Serve the page with five simulated nodes that run in the browser; it needs no cluster.")
+    private boolean simulated;
+
     /** @param commands run what is clicked */
     public UiCommand(Shell shell, Runner commands) {
         this.shell = shell;
@@ -68,6 +75,9 @@ public final class UiCommand implements Callable<Integer> {
             throw UserException.usage("--port must be 1 to 65535, not " + port + ".", null);
         }
         InetSocketAddress guests = share == null ? null : shared();
+        if (simulated) {
+            return simulate(guests);
+        }
         shell.connection().map(); // Says what is wrong, if nobody answers.
         Target target = shell.connection().target();
         if (page == null
@@ -94,6 +104,22 @@ public final class UiCommand implements Callable<Integer> {
             }
         }
         return 0;
+    }
+
+    /** Each browser has a cluster of its own, so guests get the same page. */
+    private int simulate(InetSocketAddress guests) {
+        InetSocketAddress address = guests == null ? new InetSocketAddress("127.0.0.1", port) : guests;
+        try (PageServer server = PageServer.simulated(address)) {
+            print(server.address(), null);
+            if (shell.console().outIsTty()) {
+                shell.note("Open this address in a browser. Ctrl-C ends the server.");
+            }
+            shell.pause(Long.MAX_VALUE);
+            return 0;
+        } catch (IOException e) {
+            throw new UserException(
+                    ExitCode.CONFIG, "Can't serve at " + address + ": " + e.getMessage() + ".", null, e);
+        }
     }
 
     private InetSocketAddress shared() {

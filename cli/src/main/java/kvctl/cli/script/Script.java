@@ -28,6 +28,9 @@ import picocli.CommandLine.ITypeConverter;
 
 /** Runs many command lines in one shell: {@code -e}, {@code -f} and standard input. */
 public final class Script {
+    /** Exit codes from here on tell of a signal. */
+    private static final int SIGNALLED = 128;
+
     private final Shell shell;
     private final Runner commands;
     private final Manner manner;
@@ -196,9 +199,7 @@ public final class Script {
     private static boolean isLessonThatFailed(Position position, int code) {
         CommandTable.Row command =
                 CommandTable.of(CommandRun.own(position.parsed().words()));
-        return command != null
-                && command.isForClass()
-                && (code == ExitCode.EXPECTATION.code() || code == ExitCode.CONFLICT.code());
+        return command != null && command.isForClass() && code != ExitCode.USAGE.code() && code < SIGNALLED;
     }
 
     private int runOne(Position position) {

@@ -42,7 +42,8 @@ public final class Poll {
         return seen;
     }
 
-    private static boolean sleep(long ms) {
+    /** For who waits for a clock of its own. @return false if the thread was interrupted */
+    public static boolean sleep(long ms) {
         try {
             Thread.sleep(ms);
             return true;

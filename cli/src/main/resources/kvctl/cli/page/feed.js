@@ -1,11 +1,10 @@
 import {takeMap, takeMoment, takeNews, trouble} from './picture.js';
 import {showSlide} from './lesson.js';
+import {source} from './server.js';
 import './past.js';
 import './save.js';
 
 /** Shows what all nodes say. Guests get this script alone; ui.js adds what the owner can click. */
-export const source = new EventSource('events');
-
 source.addEventListener('map', event => {
   const map = JSON.parse(event.data);
   takeMap(map);

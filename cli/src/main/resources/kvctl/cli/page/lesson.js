@@ -1,4 +1,4 @@
-import {freeze, goTo, show} from './picture.js';
+import {freeze, goTo, place, show, whenMoved} from './picture.js';
 
 /** The slide of a lesson, below the picture. The server says what is on it. */
 const $ = id => document.getElementById(id);
@@ -8,6 +8,7 @@ const HOLD_AFTER_MS = 900;
 
 let slide = null;
 let holding = 0;
+let heldAt = 0;
 let teacher = {tell() {}, after() {}};
 
 /** @param own {tell(line)} sends a line to the server; {after(name)} is the lesson that follows one, if there is one */
@@ -23,7 +24,7 @@ export function showSlide(next) {
   $('lesson').hidden = $('leave').hidden = !slide;
   if (!!slide?.holds !== !!last?.holds || slide?.command && slide.command !== last?.command) {
     clearTimeout(holding);
-    holding = slide?.holds ? setTimeout(freeze, HOLD_AFTER_MS) : goTo(-1);
+    holding = slide?.holds ? setTimeout(hold, HOLD_AFTER_MS) : goTo(-1);
   }
   if (slide?.command !== last?.command || slide?.result !== last?.result) {
     $('ran').textContent = slide?.command ? `${document.body.dataset.prefix ?? 'kvctl'} ${slide.command}` : '';
@@ -43,6 +44,14 @@ export function showSlide(next) {
   $('choices').className = slide.answer ? 'answered' : '';
   $('choices').replaceChildren(...choices(), ...ways());
 }
+
+/** The foot goes on showing the last command, until the teacher moves in time. */
+function hold() {
+  freeze();
+  heldAt = place()?.at;
+  document.body.classList.add('held');
+}
+whenMoved(() => document.body.classList.toggle('held', !!place() && place().at === heldAt));
 
 function button(text, kind, line) {
   return Object.assign(document.createElement('button'), {type: 'button', textContent: text, className: kind, disabled: !line, onclick: () => teacher.tell(line)});
@@ -68,6 +77,9 @@ function ways() {
     failed: [again('go'), onward('')],
   }[slide.waits] ?? [];
 }
+
+// A button that kept the focus after a click would take the Enter that is meant for the next step.
+addEventListener('click', event => slide && event.detail && event.target.closest('header button, #past button')?.blur());
 
 addEventListener('keydown', event => {
   if (!slide || event.repeat || event.target.matches?.('input, [role=button], #menu *, dialog *') || event.ctrlKey || event.metaKey || event.altKey) {

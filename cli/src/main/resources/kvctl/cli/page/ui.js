@@ -1,6 +1,7 @@
-import {source} from './feed.js';
+import './feed.js';
 import {teach} from './lesson.js';
 import {current, goTo, isPast, whenChosen} from './picture.js';
+import {post, source} from './server.js';
 
 /** What the owner of the page can do: commands for what is clicked or typed, and lessons. */
 const $ = id => document.getElementById(id);
@@ -22,15 +23,7 @@ source.addEventListener('moment', () => {
   $('put').hidden = $('append').hidden = !sampleKey();
 });
 
-async function post(path, body) {
-  try {
-    return await (await fetch(path, {method: 'POST', body})).json();
-  } catch (error) {
-    return {code: 1, err: "'kvctl ui' does not respond"};
-  }
-}
-
-/** A command acts on the cluster as it is now, so the picture goes there, too. */
+/** A command acts on the cluster as it is now, so the picture goes there, too; a simulated cluster goes to the picture. */
 async function run(line) {
   const shown = `${document.body.dataset.prefix} ${line.replace(/^kvctl (-c \S+ )?/, '')}`;
   const said = $('said');
@@ -94,7 +87,7 @@ $('lessons').onclick = () => openMenu($('lessons'), lessons.map(({name, title}) 
 
 whenChosen((element, what) => {
   const commands = what.node ? ofNode(what.node) : ofLink(what);
-  openMenu(element, isPast() ? [['Go to now', 'this is the past', () => (closeMenu(), goTo(-1))]] : commands.map(([label, line]) => [label, line, () => run(line)]));
+  openMenu(element, isPast() && !document.body.classList.contains('simulated') ? [['Go to now', 'this is the past', () => (closeMenu(), goTo(-1))]] : commands.map(([label, line]) => [label, line, () => run(line)]));
 });
 
 /** @param items each [label, remark, what a click does] */
@@ -167,10 +160,12 @@ addEventListener('keydown', event => {
   } else if (event.key === '?') {
     $('help').showModal();
     event.preventDefault();
+  } else if (document.body.classList.contains('teaching')) {
+    return;
   } else if (event.key === 'w' && !isPast()) {
     write('put');
     event.preventDefault();
-  } else if (/^[a-z]$/i.test(event.key) && !document.body.classList.contains('teaching')) {
+  } else if (/^[a-z]$/i.test(event.key)) {
     closeMenu();
     goTo(-1);
     $('line').focus();

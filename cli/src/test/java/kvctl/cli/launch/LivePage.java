@@ -143,8 +143,14 @@ public final class LivePage implements AutoCloseable {
                 .untilAsserted(() -> assertThat(ask(expression)).isEqualTo(expected));
     }
 
+    /** An expression for the button with that text in the element of a selector. */
+    public static String button(String within, String label) {
+        return "[...document.querySelectorAll('" + within
+                + " button:enabled')].find(each => each.textContent.includes('" + label + "'))";
+    }
+
     /** Clicks with the mouse into the middle of what an expression finds. */
-    void click(String element) {
+    public void click(String element) {
         until("!!(" + element + ")", "true");
         String[] place = ask("(box => [box.x + box.width / 2, box.y + box.height / 2])(" + element
                         + ".getBoundingClientRect())")
@@ -155,7 +161,7 @@ public final class LivePage implements AutoCloseable {
         }
     }
 
-    void open(String url) {
+    public void open(String url) {
         call("Page.navigate", "{\"url\":" + new Json().text(url) + "}");
     }
 

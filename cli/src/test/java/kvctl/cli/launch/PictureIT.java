@@ -1,5 +1,6 @@
 package kvctl.cli.launch;
 
+import static kvctl.cli.launch.LivePage.button;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -104,11 +105,6 @@ final class PictureIT {
 
     private static String holding(String text) {
         return "[...document.querySelectorAll('.entry .holds')].filter(each => each.textContent === '" + text + "')";
-    }
-
-    private static String button(String within, String label) {
-        return "[...document.querySelectorAll('" + within
-                + " button:enabled')].find(each => each.textContent.includes('" + label + "'))";
     }
 
     private static void aLessonSurvivesAClickAndSaysWhyWhenItCannotGoOn(LivePage page) {

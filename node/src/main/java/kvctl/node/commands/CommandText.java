@@ -1,7 +1,6 @@
 package kvctl.node.commands;
 
 import java.util.Arrays;
-import java.util.Locale;
 import kvctl.protocol.Request;
 import kvctl.text.Bytes;
 
@@ -18,13 +17,16 @@ public final class CommandText {
     /** Such as {@code city=Delhi}, {@code log+=x}, {@code delete city} or {@code freeze shard 3}; safe to print. */
     public static String of(byte[] command) {
         if (MoveCommand.is(command)) {
-            MoveCommand move = MoveCommand.decode(command);
-            return move.op().name().toLowerCase(Locale.ROOT) + " shard " + move.shardId();
+            return MoveCommand.text(command);
         } else if (RestoreCommand.is(command)) {
             return "restore";
         }
-        Request.Write write = WriteCommand.decode(Arrays.copyOf(command, Math.min(command.length, HEAD_BYTES)))
-                .write();
+        return of(WriteCommand.decode(Arrays.copyOf(command, Math.min(command.length, HEAD_BYTES)))
+                .write());
+    }
+
+    /** As above, of the write that it holds. */
+    public static String of(Request.Write write) {
         String key = shown(write.key(), KEY_BYTES);
         return switch (write.op()) {
             case DELETE -> "delete " + key;

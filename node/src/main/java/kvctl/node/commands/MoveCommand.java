@@ -1,5 +1,6 @@
 package kvctl.node.commands;
 
+import java.util.Locale;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Limits;
@@ -32,6 +33,16 @@ public record MoveCommand(Op op, int shardId, long number, int peerGroupId, Shar
     /** Whether a command is one of these; it is read without its rest. */
     public static boolean is(byte[] bytes) {
         return bytes.length > 0 && bytes[0] >= FIRST_CODE && bytes[0] < FIRST_CODE + OPS.length;
+    }
+
+    /** Such as {@code freeze shard 3}; a chunk behind that is not read. */
+    static String text(byte[] bytes) {
+        try {
+            BytesReader in = new BytesReader(bytes);
+            return OPS[in.u8() - FIRST_CODE].name().toLowerCase(Locale.ROOT) + " shard " + in.varint();
+        } catch (ProtocolException e) {
+            throw new IllegalStateException("an entry holds no step of a move: " + e.getMessage(), e);
+        }
     }
 
     public byte[] encode() {

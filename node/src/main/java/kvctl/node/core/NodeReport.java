@@ -9,7 +9,6 @@ import kvctl.node.kv.KvMachine;
 import kvctl.node.kv.ShardState;
 import kvctl.node.moves.Migrator;
 import kvctl.protocol.EntryText;
-import kvctl.protocol.Limits;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
@@ -76,31 +75,15 @@ final class NodeReport {
     }
 
     private NodeSight.Replica sight(RaftStatus status, long nowMs) {
-        int groupId = status.groupId();
-        boolean leads = status.role() == RaftStatus.Role.LEADER;
-        KvMachine machine = groups.machines().get(groupId);
+        KvMachine machine = groups.machines().get(status.groupId());
         List<ShardState> shards = machine == null ? List.of() : machine.shards();
-        return new NodeSight.Replica(
-                groupId,
-                role(status).word(),
-                status.currentTerm(),
-                status.votedFor(),
-                status.leaderId(),
-                leads ? 0 : Math.max(0, status.electionDeadlineMs() - nowMs),
-                leads ? 0 : status.electionTimeoutMs(),
-                status.commitIndex(),
-                status.lastApplied(),
-                status.firstLogIndex(),
-                status.lastLogIndex(),
-                turn.stretches(groupId, Limits.SIGHT_STRETCHES_MAX).stream()
-                        .map(each -> new NodeSight.Stretch(each.firstIndex(), each.term()))
-                        .toList(),
+        return Sights.of(
+                turn,
+                status,
+                nowMs,
                 shards.stream().mapToLong(ShardState::reads).sum(),
                 shards.stream().mapToLong(ShardState::writes).sum(),
-                status.peers().stream()
-                        .map(peer -> new NodeSight.Peer(
-                                peer.nodeId(), peer.matchIndex(), peer.nextIndex(), leaders.isAlive(peer, nowMs)))
-                        .toList());
+                peer -> leaders.isAlive(peer, nowMs));
     }
 
     /** The contents of the last entries of each log. */
@@ -172,7 +155,7 @@ final class NodeReport {
         return new NodeStatus.Replica(
                 status.groupId(),
                 leaders.name(status.groupId()),
-                role(status).word(),
+                Sights.role(status).word(),
                 status.currentTerm(),
                 status.leaderId(),
                 status.groupCommitIndex(),
@@ -187,17 +170,6 @@ final class NodeReport {
     /** In the place of a replica that the node is to have, and may not begin with the disk that it has. */
     private static NodeStatus.Replica nothing(ShardMap.Group group, Role role) {
         return new NodeStatus.Replica(group.groupId(), group.name(), role.word(), 0, 0, 0, 0, 0, 1, 0, 0, List.of());
-    }
-
-    private static Role role(RaftStatus status) {
-        if (status.forgetful()) {
-            return Role.FORGETFUL;
-        } else if (status.contradictedBy() != 0) {
-            return Role.DIVERGED;
-        }
-        return status.members().votes(status.nodeId())
-                ? Role.valueOf(status.role().name())
-                : Role.LEARNER;
     }
 
     /** Those of all groups with a replica here, as far as that has applied. */

@@ -2,22 +2,31 @@ package kvctl.node.loop;
 
 import java.util.ArrayDeque;
 import java.util.List;
+import java.util.function.LongSupplier;
 import kvctl.protocol.Limits;
 import kvctl.protocol.NodeSight;
 import kvctl.raft.Message;
 import kvctl.raft.Outbox;
+import kvctl.raft.RaftStatus;
 
 /**
- * The last things that happened in this node, for who watches it. Votes are read off the messages that leave; the rest is
- * told by {@link Transitions}. One thread uses it: the node's loop.
+ * The last things that happened in this node, for who watches it. Votes are read off the messages that leave, elections
+ * off the state of replicas; the rest is told by {@link Transitions}. One thread uses it: the node's loop.
  */
-final class Diary implements Outbox {
+public final class Diary implements Outbox {
     private final ArrayDeque<NodeSight.Event> events = new ArrayDeque<>();
 
     /** Those of a node that was started anew go on above the old ones: nothing happens every millisecond. */
-    private long number = System.currentTimeMillis();
+    private long number;
 
+    private final LongSupplier wallMs;
     private boolean votes;
+
+    /** @param wallMs dates the events */
+    public Diary(LongSupplier wallMs) {
+        this.wallMs = wallMs;
+        this.number = wallMs.getAsLong();
+    }
 
     @Override
     public void send(int groupId, int to, Message message) {
@@ -47,6 +56,34 @@ final class Diary implements Outbox {
         }
     }
 
+    /** Notes what lies between two states of a replica. @param nowMs on the clock that the replica is given */
+    public void changed(RaftStatus before, RaftStatus now, long nowMs) {
+        int self = now.nodeId();
+        boolean another = now.currentTerm() > before.currentTerm();
+        boolean led = before.role() == RaftStatus.Role.LEADER;
+        boolean leads = now.role() == RaftStatus.Role.LEADER;
+        boolean stands = another && now.votedFor() == self;
+        if (led && (another || !leads)) {
+            boolean removed = !now.members().votes(self);
+            String why = removed ? "removed" : another && !stands ? "newer-term" : "no-majority";
+            add("steps-down", now.groupId(), before.currentTerm(), 0, 0, why);
+        }
+        boolean gaveUp = stands || now.role() != RaftStatus.Role.FOLLOWER;
+        // Before its time a replica stands only if the leader asks it to.
+        if (gaveUp && !led && before.leaderId() != 0 && nowMs >= before.electionDeadlineMs()) {
+            long silentMs = nowMs - before.electionDeadlineMs() + before.electionTimeoutMs();
+            add("silence", now.groupId(), before.currentTerm(), before.leaderId(), silentMs, "");
+        }
+        if (stands) {
+            add("stands", now.groupId(), now.currentTerm(), 0, 0, "");
+        }
+        if (leads && (another || !led)) {
+            add("leads", now.groupId(), now.currentTerm(), 0, 0, "");
+        } else if (!leads && now.leaderId() != 0 && (another || now.leaderId() != before.leaderId())) {
+            add("follows", now.groupId(), now.currentTerm(), now.leaderId(), 0, "");
+        }
+    }
+
     /** A message that came or left. */
     void hear(Message message) {
         votes |= message instanceof Message.PreVote
@@ -67,11 +104,11 @@ final class Diary implements Outbox {
         if (events.size() == Limits.SIGHT_EVENTS_MAX) {
             events.remove();
         }
-        events.add(new NodeSight.Event(++number, System.currentTimeMillis(), kind, groupId, term, peerId, value, text));
+        events.add(new NodeSight.Event(++number, wallMs.getAsLong(), kind, groupId, term, peerId, value, text));
     }
 
     /** Those with a higher number, the oldest first. */
-    List<NodeSight.Event> after(long known) {
+    public List<NodeSight.Event> after(long known) {
         return events.stream().filter(event -> event.number() > known).toList();
     }
 }

@@ -46,7 +46,7 @@ public final class NodeLoop {
 
     private final List<Mail> mails = new ArrayList<>();
     private final List<PendingRequest> requests = new ArrayList<>();
-    private final Diary diary = new Diary();
+    private final Diary diary = new Diary(System::currentTimeMillis);
     private final WayWatch ways;
     private final Transitions transitions;
     private long watchedMs = Long.MIN_VALUE / 2;

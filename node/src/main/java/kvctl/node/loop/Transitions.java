@@ -59,7 +59,7 @@ final class Transitions {
             RaftStatus before = seen.put(groupId, now);
             if (before != null) {
                 leadersChanged |= changed(core.name(groupId), before, now);
-                tell(before, now, nowMs);
+                diary.changed(before, now, nowMs);
             } else {
                 began(core.name(groupId), now);
             }
@@ -116,33 +116,6 @@ final class Transitions {
                     core.nodeName(now.leaderId()));
         }
         return another;
-    }
-
-    private void tell(RaftStatus before, RaftStatus now, long nowMs) {
-        int self = now.nodeId();
-        boolean another = now.currentTerm() > before.currentTerm();
-        boolean led = before.role() == RaftStatus.Role.LEADER;
-        boolean leads = now.role() == RaftStatus.Role.LEADER;
-        boolean stands = another && now.votedFor() == self;
-        if (led && (another || !leads)) {
-            boolean removed = !now.members().votes(self);
-            String why = removed ? "removed" : another && !stands ? "newer-term" : "no-majority";
-            diary.add("steps-down", now.groupId(), before.currentTerm(), 0, 0, why);
-        }
-        boolean gaveUp = stands || now.role() != RaftStatus.Role.FOLLOWER;
-        // Before its time a replica stands only if the leader asks it to.
-        if (gaveUp && !led && before.leaderId() != 0 && nowMs >= before.electionDeadlineMs()) {
-            long silentMs = nowMs - before.electionDeadlineMs() + before.electionTimeoutMs();
-            diary.add("silence", now.groupId(), before.currentTerm(), before.leaderId(), silentMs, "");
-        }
-        if (stands) {
-            diary.add("stands", now.groupId(), now.currentTerm(), 0, 0, "");
-        }
-        if (leads && (another || !led)) {
-            diary.add("leads", now.groupId(), now.currentTerm(), 0, 0, "");
-        } else if (!leads && now.leaderId() != 0 && (another || now.leaderId() != before.leaderId())) {
-            diary.add("follows", now.groupId(), now.currentTerm(), now.leaderId(), 0, "");
-        }
     }
 
     private void shards(ShardMap before, ShardMap now) {

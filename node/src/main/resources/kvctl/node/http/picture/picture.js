@@ -11,7 +11,8 @@ const $ = id => document.getElementById(id);
 
 const svg = $('drawing');
 let choose = () => {};
-let drawn = () => {};
+const movers = [];
+let overEnd = () => {};
 const group = new Group(svg, (element, what) => choose(element, what));
 const shards = new Shards(svg);
 const time = new Time(svg);
@@ -87,7 +88,28 @@ export function isPast() {
 
 /** @param run gets the place in time whenever it changes: {index, last}, where the index is -1 for now */
 export function whenMoved(run) {
-  drawn = run;
+  movers.push(run);
+}
+
+/** @param run may bring the next moment, when a step goes beyond the newest one */
+export function whenOverEnd(run) {
+  overEnd = run;
+}
+
+/** The moment at which the picture is stopped: {at}. */
+export function place() {
+  return kept[stopped];
+}
+
+/** The moments and events after that time will not happen. */
+export function forgetAfter(at) {
+  while (kept.length > 1 && kept.at(-1).at > at) {
+    keptLetters -= kept.pop().text.length;
+  }
+  now = JSON.parse(kept.at(-1).text);
+  before = null;
+  time.forgetAfter(at);
+  redraw();
 }
 
 /** The last minute, for a page that shows it later. */
@@ -192,7 +214,7 @@ function draw(moment) {
 
 function tabs(map) {
   const own = map.groups.filter(each => each.id !== 0);
-  const wanted = [...own, ...map.groups.filter(each => each.id === 0), {id: 'shards', name: 'shards'}];
+  const wanted = [...own, ...map.groups.filter(each => each.id === 0), ...map.shards.length > 1 ? [{id: 'shards', name: 'shards'}] : []];
   const nav = $('tabs');
   if (nav.dataset.groups !== wanted.map(each => each.name).join()) {
     nav.dataset.groups = wanted.map(each => each.name).join();
@@ -298,7 +320,7 @@ function redraw() {
 function tellPlace() {
   const ago = stopped < 0 ? '' : `${((now.at - kept[stopped].at) / 1000).toFixed(1)} s ago`;
   $('ago').textContent = ago;
-  drawn({index: stopped, last: kept.length - 1});
+  movers.forEach(run => run({index: stopped, last: kept.length - 1}));
 }
 
 /** Stops the picture at one of the moments that are kept; -1: it goes on. A step forward shows the messages of that step. */
@@ -321,6 +343,9 @@ export function freeze() {
 }
 
 function step(by) {
+  if (stopped >= 0 && stopped + by >= kept.length) {
+    overEnd();
+  }
   goTo(Math.max(0, (stopped < 0 ? kept.length - 1 : stopped) + by));
 }
 

@@ -21,6 +21,11 @@ export class Time {
     this.events.splice(0, this.events.length - 1000);
   }
 
+  forgetAfter(at) {
+    this.events = this.events.filter(each => each.at < at);
+    this.samples.forEach((list, key) => this.samples.set(key, list.filter(each => each.at <= at)));
+  }
+
   /** @param key what the rate is of @param rate writes a second */
   sample(key, at, rate) {
     if (!this.samples.has(key)) {

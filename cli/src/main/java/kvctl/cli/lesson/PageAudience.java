@@ -1,20 +1,16 @@
-package kvctl.cli.page;
+package kvctl.cli.lesson;
 
 import java.util.List;
+import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.LinkedBlockingQueue;
-import kvctl.cli.lesson.Audience;
-import kvctl.cli.lesson.Lesson;
-import kvctl.cli.live.Viewers;
+import java.util.function.Consumer;
 import kvctl.cli.print.Json;
 
 /** One lesson on the page. Every change is told as a whole slide, so that a page which is opened later shows the same. */
 final class PageAudience implements Audience {
-    private static final String RUNNING = "…";
-
     private final Lesson lesson;
-    private final Viewers viewers;
-    private final BlockingQueue<String> replies = new LinkedBlockingQueue<>();
+    private final Consumer<String> slides;
+    private final BlockingQueue<String> replies = new ArrayBlockingQueue<>(2);
 
     private String view = "";
     private int step;
@@ -36,9 +32,10 @@ final class PageAudience implements Audience {
 
     private volatile boolean isStopped;
 
-    PageAudience(Lesson lesson, Viewers viewers) {
+    /** @param slides gets each one as JSON */
+    PageAudience(Lesson lesson, Consumer<String> slides) {
         this.lesson = lesson;
-        this.viewers = viewers;
+        this.slides = slides;
         show();
     }
 
@@ -46,17 +43,17 @@ final class PageAudience implements Audience {
     synchronized void reply(int toTurn, String word) {
         if (toTurn == turn && !waits.isEmpty()) {
             waits = "";
-            replies.add(word);
+            replies.offer(word);
         }
     }
 
-    /** Ends the lesson; any thread. @param cancel ends the command that is shown; those that set things right go on */
-    synchronized void stop(Runnable cancel) {
+    /** Ends the lesson at its next step; any thread. */
+    synchronized void stop() {
         isStopped = true;
-        if (result.equals(RUNNING)) {
-            cancel.run();
+        replies.offer("");
+        if (!waits.equals("done") && !waits.equals("failed")) {
+            end("", "The lesson ends, and the cluster is set right …");
         }
-        replies.add("");
     }
 
     boolean isStopped() {
@@ -130,15 +127,15 @@ final class PageAudience implements Audience {
     }
 
     @Override
-    public synchronized void runs(String line) {
+    public void runs(String line) {
         command = line;
-        result = RUNNING;
+        result = "…";
         show();
     }
 
     /** Tables are left out: the picture shows what they would. */
     @Override
-    public synchronized void ran(String printed, String error) {
+    public void ran(String printed, String error) {
         boolean isValue = command.startsWith("get ");
         result = error != null ? error : isValue ? printed : "done";
         show();
@@ -196,6 +193,6 @@ final class PageAudience implements Audience {
                 .name("result")
                 .text(awaited == null ? result : "waiting until " + awaited + " …");
         json.name("waits").text(waits).name("turn").number(turn);
-        viewers.tell("lesson", json.close('}').toString());
+        slides.accept(json.close('}').toString());
     }
 }

@@ -1,0 +1,31 @@
+package org.teavm.classlib.java.util.zip;
+
+/** {@link java.util.zip.CRC32C} for the browser: the compiler finds a class that its library lacks under this name. */
+public final class TCRC32C {
+    /** Castagnoli's, with its bits reversed. */
+    private static final int POLYNOMIAL = 0x82f63b78;
+
+    private static final int[] TABLE = new int[256];
+
+    static {
+        for (int i = 0; i < TABLE.length; i++) {
+            int crc = i;
+            for (int bit = 0; bit < Byte.SIZE; bit++) {
+                crc = (crc & 1) == 0 ? crc >>> 1 : crc >>> 1 ^ POLYNOMIAL;
+            }
+            TABLE[i] = crc;
+        }
+    }
+
+    private int crc = -1;
+
+    public void update(byte[] bytes, int offset, int length) {
+        for (int i = offset; i < offset + length; i++) {
+            crc = crc >>> Byte.SIZE ^ TABLE[(crc ^ bytes[i]) & 0xff];
+        }
+    }
+
+    public long getValue() {
+        return ~crc & 0xffffffffL;
+    }
+}
