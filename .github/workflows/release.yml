@@ -14,8 +14,8 @@ jobs:
       - run: ./install.sh --test
       - run: sha256sum kvctl > kvctl.sha256
         working-directory: cli/target
-      - name: Attach the command and its checksum
-        run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes kvctl kvctl.sha256
+      - name: Attach the command, its checksum and the simulated page
+        run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes kvctl kvctl.sha256 raft.html
         working-directory: cli/target
         env:
           GH_TOKEN: ${{ github.token }}
