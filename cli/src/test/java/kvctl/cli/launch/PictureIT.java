@@ -306,7 +306,19 @@ final class PictureIT {
         assertThat(shared.run("explain", "join", "g2", "n1", "n3").succeeds().out())
                 .contains("\tg1\tg2\t");
         shared.run("leave", "g2", "--wait").succeeds();
+        faultsAreToldAtOnceInTheSlowestMotion(shared);
         SharedCluster.giveBack();
+    }
+
+    private static void faultsAreToldAtOnceInTheSlowestMotion(Kvctl shared) throws Exception {
+        for (String line : List.of("slow 20", "slow 1000", "delay n1-n3 7ms")) {
+            shared.run(line.split(" ")).succeeds();
+        }
+        await().atMost(Duration.ofSeconds(10))
+                .untilAsserted(() -> assertThat(shared.run("timeline", "g1").out())
+                        .contains("slow 1000", "delay n1-n3 7ms")
+                        .doesNotContain("healed slow: slow 20"));
+        shared.run("mend").succeeds();
     }
 
     private String log(Kvctl user) throws Exception {

@@ -152,8 +152,8 @@ public final class NodeLoop {
         links.messages().run();
         ways.after(WayWatch.Part.ANSWERED);
         links.answers().run();
-        if (diary.takeVotes() || now - watchedMs >= WATCH_EVERY_MS) {
-            watchedMs = now;
+        if (diary.takeVotes() || realMs - watchedMs >= WATCH_EVERY_MS) { // Who watches is not in slow motion.
+            watchedMs = realMs;
             if (transitions.look(now)) {
                 core.refreshMap();
             }

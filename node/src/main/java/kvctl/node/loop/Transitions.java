@@ -157,19 +157,20 @@ final class Transitions {
         }
         List<String> broken = List.copyOf(faults.get());
         if (!broken.equals(seenFaults)) {
-            tellOthers("fault", broken, seenFaults);
-            tellOthers("healed", seenFaults, broken);
+            List<String> ids = broken.stream().map(Transitions::id).toList();
+            broken.stream()
+                    .filter(fault -> !seenFaults.contains(fault))
+                    .forEach(fault -> diary.add("fault", 0, 0, 0, 0, fault));
+            // One that took the place of another, as a new factor of slow motion does, has not healed it.
+            seenFaults.stream()
+                    .filter(fault -> !ids.contains(id(fault)))
+                    .forEach(fault -> diary.add("healed", 0, 0, 0, 0, fault));
             seenFaults = broken;
             LOG.warn("active faults: {}", broken.isEmpty() ? "none" : String.join(", ", broken));
         }
     }
 
-    /** Each fault that is in the one list and not in the other. */
-    private void tellOthers(String kind, List<String> faults, List<String> known) {
-        for (String id : faults) {
-            if (!known.contains(id)) {
-                diary.add(kind, 0, 0, 0, 0, id);
-            }
-        }
+    private static String id(String fault) {
+        return fault.split(" ", 2)[0];
     }
 }
