@@ -82,6 +82,7 @@ public final class Classroom {
             cast = new Cast(cluster, stage);
             undo.addAll(0, lesson.end().stream().map(cast::inCommand).toList());
             stage.slow(stage.usual());
+            stage.remember();
             audience.begin(lesson.title(), cast.groupId());
             Wish wish = Wish.GO_ON;
             for (int i = 0; i < lesson.steps().size() && wish == Wish.GO_ON; i++) {
@@ -119,6 +120,9 @@ public final class Classroom {
             }
             guess = reply.guess();
         }
+        if (!isStopped.getAsBoolean()) {
+            stage.undoClicks(audience);
+        }
         for (String action : step.actions()) {
             if (!isStopped.getAsBoolean()) {
                 act(action.charAt(0), action.substring(2));
@@ -127,6 +131,7 @@ public final class Classroom {
         if (isStopped.getAsBoolean()) {
             return Wish.END;
         }
+        stage.remember();
         if (!step.ask().isEmpty()) {
             boolean isRight = guess != null && guess == step.answer();
             asked += guess == null ? 0 : 1;
@@ -162,7 +167,7 @@ public final class Classroom {
     private void direct(String direction) {
         switch (direction) {
             case "ready" -> {
-                if (stage.broken() != null) { // By a click since the last step.
+                if (stage.broken() != null) { // A node that was brought back may not follow yet.
                     stage.mend();
                 }
                 stage.require(cast.inCommand("transfer {group} {leader}"));

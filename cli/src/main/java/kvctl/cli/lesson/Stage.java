@@ -2,6 +2,7 @@ package kvctl.cli.lesson;
 
 import java.util.List;
 import kvctl.cli.lesson.LessonCluster.Manner;
+import kvctl.cli.live.Moment;
 import kvctl.cli.words.Words;
 import kvctl.cluster.SlowMotion;
 import kvctl.protocol.FaultStatus;
@@ -18,6 +19,11 @@ final class Stage {
 
     /** The slow motion that was last set or seen. */
     private int known = 1;
+
+    /** What the lesson itself has broken: ids of faults, and names of nodes that don't answer. */
+    private List<String> ownFaults = List.of();
+
+    private List<String> ownDown = List.of();
 
     Stage(LessonCluster cluster) {
         this.cluster = cluster;
@@ -37,6 +43,39 @@ final class Stage {
         String unhealthy = cluster.unhealthy();
         int faults = unhealthy == null ? faults().size() : 0;
         return faults > 0 ? Words.count(faults, "fault") + " in force" : unhealthy;
+    }
+
+    /** Takes all that is broken now for the lesson's own work. */
+    void remember() {
+        ownFaults = faults();
+        ownDown = down();
+    }
+
+    /** Undoes what somebody else has broken since {@link #remember}: the next step would wait for it in vain. */
+    void undoClicks(Audience audience) {
+        for (String id : faults()) {
+            if (!ownFaults.contains(id)) {
+                audience.runs("heal " + id);
+                LessonCluster.Ran ran = cluster.run("heal " + id, Manner.SHOWN);
+                audience.ran(ran.printed(), ran.problem());
+            }
+        }
+        for (String node : down()) {
+            if (!ownDown.contains(node)) {
+                audience.awaits(node + " is back, which the lesson needs");
+                cluster.run("resume " + node, Manner.QUIET); // It is paused or killed: one of the two helps.
+                cluster.run("start " + node, Manner.QUIET);
+                audience.awaits(null);
+            }
+        }
+    }
+
+    private List<String> down() {
+        Moment now = cluster.look();
+        return now.nodes().keySet().stream()
+                .filter(id -> !now.node(id).answers())
+                .map(now.map()::nodeName)
+                .toList();
     }
 
     /** Sets all right, and keeps the teacher's slow motion. */

@@ -14,6 +14,7 @@ let teacher = {tell() {}, after() {}};
 /** @param own {tell(line)} sends a line to the server; {after(name)} is the lesson that follows one, if there is one */
 export function teach(own) {
   teacher = own;
+  slide && showSlide(slide);
 }
 
 /** @param next null: the lesson has ended */
@@ -24,7 +25,11 @@ export function showSlide(next) {
   $('lesson').hidden = $('leave').hidden = !slide;
   if (!!slide?.holds !== !!last?.holds || slide?.command && slide.command !== last?.command) {
     clearTimeout(holding);
+    heldAt = 0;
     holding = slide?.holds ? setTimeout(hold, HOLD_AFTER_MS) : goTo(-1);
+  }
+  if (slide && slide.step !== last?.step && !document.body.classList.contains('held')) { // The next step is not about the past.
+    slide.holds ? place() && hold() : goTo(-1);
   }
   if (slide?.command !== last?.command || slide?.result !== last?.result) {
     $('ran').textContent = slide?.command ? `${document.body.dataset.prefix ?? 'kvctl'} ${slide.command}` : '';
@@ -82,11 +87,11 @@ function ways() {
 addEventListener('click', event => slide && event.detail && event.target.closest('header button, #past button')?.blur());
 
 addEventListener('keydown', event => {
-  if (!slide || event.repeat || event.target.matches?.('input, [role=button], #menu *, dialog *') || event.ctrlKey || event.metaKey || event.altKey) {
+  if (!slide || event.repeat || event.target.matches?.('input:not([type=range]), [role=button], #menu *, dialog *') || event.ctrlKey || event.metaKey || event.altKey) {
     return;
   }
-  if (/^[1-9]$/.test(event.key) && slide.waits === 'guess') {
-    $('choices').children[event.key - 1]?.click();
+  if (/^[1-9]$/.test(event.key)) { // Also between questions: there it would show another group.
+    slide.waits === 'guess' && $('choices').children[event.key - 1]?.click();
   } else if (event.key === 'PageDown' || event.key === 'Enter' && !event.target.matches?.('button:focus-visible')) {
     slide.waits === 'guess' ? teacher.tell(`${slide.turn} none`) : $('choices').querySelector('.go')?.click();
   } else {

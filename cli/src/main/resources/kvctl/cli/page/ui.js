@@ -12,9 +12,6 @@ document.body.classList.add('own');
 source.addEventListener('prefix', event => {
   document.body.dataset.prefix = JSON.parse(event.data);
 });
-source.addEventListener('lessons', event => {
-  lessons = JSON.parse(event.data);
-});
 source.addEventListener('moment', () => {
   const {moment} = current();
   $('slow').setAttribute('aria-pressed', moment.slow > 1);
@@ -75,7 +72,10 @@ $('append').onclick = () => write('append');
 // --- lessons ---
 
 const tell = line => post('lesson', line);
-teach({tell, after: name => lessons[lessons.findIndex(each => each.name === name) + 1]?.name});
+source.addEventListener('lessons', event => {
+  lessons = JSON.parse(event.data);
+  teach({tell, after: name => lessons[lessons.findIndex(each => each.name === name) + 1]?.name});
+});
 $('leave').onclick = () => tell('end');
 $('lessons').onclick = () => openMenu($('lessons'), lessons.map(({name, title}) => [title, name, () => {
   closeMenu();
