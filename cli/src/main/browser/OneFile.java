@@ -53,7 +53,7 @@ final class OneFile {
                 Files.readString(LESSONS),
                 imports);
         String[] around = Files.readString(PAGE.resolve("picture.html")).split("<link rel=\"stylesheet\".*\n<script.*");
-        byte[] page = (around[0] + head + around[1]).getBytes(UTF_8);
+        byte[] page = (around[0] + head + around[1].replace("id=\"state\">", "id=\"state\">Five nodes are starting …")).getBytes(UTF_8);
         if (page.length > MOST_BYTES) {
             throw new IOException("the page has " + page.length + " bytes, at most " + MOST_BYTES + " are allowed");
         }

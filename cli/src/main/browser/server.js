@@ -5,7 +5,9 @@ const $ = id => document.getElementById(id);
 const TICK_MS = 100;
 const FIRST_MS = 1_000_000;
 const SPEEDS = [1, 4, 16];
-const LINK_TICKS_MOST = 36_000;
+
+/** A link and a step back repeat the run from its start, so it has an end. */
+const TICKS_MOST = 36_000;
 
 export const source = new EventTarget();
 
@@ -21,7 +23,9 @@ const isTeaching = () => document.body.classList.contains('teaching');
 
 export function post(path, body) {
   if (path === 'lesson') {
-    goTo(-1);
+    if (!body.endsWith(' next') || !document.body.classList.contains('held')) { // Else the lesson says when time goes on.
+      goTo(-1);
+    }
     core.lesson(body);
     return {code: 0};
   }
@@ -33,6 +37,10 @@ export function link() {
 }
 
 function tick() {
+  if (newest >= TICKS_MOST) {
+    trouble('The simulation ends after an hour. Open the page again for a new one.');
+    return;
+  }
   newest++;
   core.tick();
 }
@@ -74,6 +82,7 @@ function dress() {
   };
   $('slow').after(faster);
   $('pause').title = 'Stops time (space bar); the arrow keys go on step by step';
+  $('said').className = 'hint';
   $('said').textContent = 'Click the leader, and kill it.';
   $('help').querySelector('h2').textContent = "kvctl's own Raft, on five simulated nodes in this page";
   [...$('help').querySelectorAll('dd')].find(each => each.textContent.startsWith('freeze')).textContent = 'stop time';
@@ -95,7 +104,7 @@ export const ready = compiledCore().then(compiled => {
   dress();
   tell('prefix', '"kvctl"');
   core.begin(seed, ordersOfLink(), $('lessons-text').textContent, tell);
-  const ticks = Math.min(LINK_TICKS_MOST, Math.round(Number(wanted.get('at')) * 10) || 0);
+  const ticks = Math.min(TICKS_MOST, Math.round(Number(wanted.get('at')) * 10) || 0);
   if (ticks > 0) {
     freeze(); // Nothing is drawn on the way.
     while (newest < ticks) {

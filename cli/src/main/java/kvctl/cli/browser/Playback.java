@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import kvctl.cli.browser.VirtualClient.Pending;
 import kvctl.cli.lesson.LessonCluster.Ran;
+import kvctl.text.ExitCode;
 
 /**
  * A run of a {@link VirtualGroup} that can be repeated: its seed and the commands with their ticks decide all that happens. So a
@@ -66,7 +67,8 @@ final class Playback {
 
     /** Repeats the run up to an earlier tick. */
     void goBackTo(int tick) {
-        List.copyOf(waiting).forEach(each -> each.told().accept(VirtualClient.DONE));
+        Ran unfinished = VirtualClient.failed(ExitCode.INTERRUPTED, "Time went back before the command had ended.");
+        List.copyOf(waiting).forEach(each -> each.told().accept(unfinished));
         startOver();
         while (group.ticks() < tick) {
             tick();

@@ -6,6 +6,7 @@ import static kvctl.cli.browser.VirtualGroup.GROUP;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
@@ -46,6 +47,11 @@ final class VirtualCommands {
             "transfer",
             "log");
     private static final List<String> OPTIONS = List.of("--timeout", "--ack", "--read", "--from");
+    private static final Map<String, Integer> WORDS_MOST =
+            Map.of("get", 1, "cut", 1, "delay", 2, "slow", 1, "transfer", 2, "mend", 0);
+
+    /** A line stays in the link, and its value is read for each moment. */
+    private static final int LETTERS_MOST = 1_000;
 
     private final VirtualGroup group;
     private final VirtualClient client;
@@ -68,10 +74,14 @@ final class VirtualCommands {
     /** Begins a command. @param limitMs on the watcher's clock, unless the line has a --timeout */
     Pending begin(String line, long limitMs) {
         try {
+            if (line.length() > LETTERS_MOST) {
+                throw usage("A command may have " + LETTERS_MOST + " characters here.");
+            }
             Tokenizer.Line split = Tokenizer.split(line);
             List<String> words = new ArrayList<>(Arrays.asList(split.words()));
             if (split.state() != Tokenizer.State.COMPLETE || words.isEmpty() || !VERBS.contains(words.get(0))) {
-                throw usage("Here you can run " + String.join(", ", VERBS.subList(0, VERBS.size() - 1)) + ".");
+                throw usage("That is no command of this page. It has "
+                        + String.join(", ", VERBS.subList(0, VERBS.size() - 1)) + ".");
             }
             String timeout = option(words, "--timeout");
             return begin(words.remove(0), words, timeout == null ? limitMs : Durations.parseMs(timeout));
@@ -84,14 +94,14 @@ final class VirtualCommands {
         return switch (verb) {
             case "put", "append", "delete" -> write(verb, words, limitMs);
             case "get" -> get(words, limitMs);
-            case "transfer" -> transfer(node(word(words, 1, "a group and a node")), limitMs);
+            case "transfer" -> transfer(node(word(refuseRest(verb, words), 1, "a group and a node")), limitMs);
             case "mend" -> {
-                heal(List.of());
+                heal(refuseRest(verb, words));
                 all.forEach(id -> group.become(id, "up"));
                 yield until(() -> unhealthy() == null, limitMs, "The cluster is not healthy yet.");
             }
             default -> {
-                act(verb, words);
+                act(verb, refuseRest(verb, words));
                 yield () -> DONE;
             }
         };
@@ -113,6 +123,9 @@ final class VirtualCommands {
             case "cut" -> inject("cut " + word(words, 0, "a link such as n1-n2"), links(words.get(0), Fault.Cut::new));
             case "delay" -> {
                 int ms = (int) Math.min(Fault.MS_MAX, Durations.parseMs(word(words, 1, "a link and a time")));
+                if (ms == 0) {
+                    throw usage("A delay is 1ms at least.");
+                }
                 inject(
                         "delay " + words.get(0) + " " + words.get(1),
                         links(words.get(0), (from, to) -> new Fault.Delay(from, to, ms, 0)));
@@ -133,9 +146,9 @@ final class VirtualCommands {
     // --- keys ---
 
     private Pending write(String verb, List<String> words, long limitMs) {
-        boolean byLeader = "leader".equals(option(words, "--ack"));
+        boolean byLeader = isChosen(words, "--ack", "leader", "quorum");
         Op op = verb.equals("put") ? Op.PUT : verb.equals("append") ? Op.APPEND : Op.DELETE;
-        if (words.size() != (op.hasValue() ? 2 : 1)) {
+        if (refuseRest(verb, words).size() != (op.hasValue() ? 2 : 1)) {
             throw usage("'" + verb + "' takes a key" + (op.hasValue() ? " and a value." : "."));
         }
         String value = op.hasValue() ? words.get(1) : "";
@@ -147,9 +160,9 @@ final class VirtualCommands {
     }
 
     private Pending get(List<String> words, long limitMs) {
-        boolean isStale = "stale".equals(option(words, "--read"));
+        boolean isStale = isChosen(words, "--read", "stale", "linearizable");
         String from = option(words, "--from");
-        String key = word(words, 0, "a key");
+        String key = word(refuseRest("get", words), 0, "a key");
         if (isStale) {
             SimNode node = group.cluster().node(from == null ? 1 : node(from));
             return () -> client.value(node, key);
@@ -188,12 +201,21 @@ final class VirtualCommands {
     // --- faults ---
 
     private void inject(String text, List<Fault> rules) {
+        if (group.faults().size() >= Limits.FAULTS_MAX) {
+            throw usage("There are " + Limits.FAULTS_MAX + " faults already. Heal some first.");
+        }
         group.inject("f" + ++faults, text, rules);
     }
 
     /** @param ids none: all */
     private void heal(List<String> ids) {
-        (ids.isEmpty() ? group.faults().stream().map(FaultStatus::id).toList() : ids).forEach(group::heal);
+        List<String> known = group.faults().stream().map(FaultStatus::id).toList();
+        for (String id : ids) {
+            if (!known.contains(id)) {
+                throw usage("There is no fault '" + id + "'. 'heal' alone heals all.");
+            }
+        }
+        (ids.isEmpty() ? known : ids).forEach(group::heal);
     }
 
     private void slow(int factor) {
@@ -265,6 +287,25 @@ final class VirtualCommands {
         words.remove(at);
         words.remove(at);
         return value;
+    }
+
+    /** Takes an option out of the words that has the one value or the usual one. */
+    private static boolean isChosen(List<String> words, String name, String value, String usual) {
+        String given = option(words, name);
+        if (given != null && !given.equals(value) && !given.equals(usual)) {
+            throw usage("Here " + name + " is " + usual + " or " + value + ". Other values need a real cluster.");
+        }
+        return value.equals(given);
+    }
+
+    /** What a shell would obey must not be passed over here. @return the words */
+    private static List<String> refuseRest(String verb, List<String> words) {
+        for (int i = 0; i < words.size(); i++) {
+            if (words.get(i).startsWith("--") || i >= WORDS_MOST.getOrDefault(verb, words.size())) {
+                throw usage("'" + verb + "' does not take '" + words.get(i) + "' on this page.");
+            }
+        }
+        return words;
     }
 
     private static String word(List<String> words, int index, String what) {

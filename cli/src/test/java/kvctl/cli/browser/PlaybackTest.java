@@ -10,16 +10,18 @@ import kvctl.cli.lesson.Classroom;
 import kvctl.cli.lesson.Lesson;
 import kvctl.cli.lesson.LessonCluster;
 import kvctl.cli.live.SceneText;
+import kvctl.text.ExitCode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The simulated cluster of the page, in Java. */
 final class PlaybackTest {
     private static final int SEEDS = Integer.getInteger("kvctl.seeds", 10);
 
-    /** A class that takes its time for each question, up to half a minute. */
-    private record Thinking(Playback playback, Random random) implements Audience {
+    /** A class that takes its time for each question, up to half a minute. @param click is run at each; null: nothing */
+    private record Thinking(Playback playback, Random random, String click) implements Audience {
         @Override
         public boolean agreesToMend(String problem) {
             return true;
@@ -38,6 +40,9 @@ final class PlaybackTest {
 
         @Override
         public Reply ask(String question, List<String> choices) {
+            if (click != null) {
+                playback.order(click, 2_000, ran -> {});
+            }
             pass(playback, random.nextInt(300));
             return new Reply(Wish.GO_ON, 1);
         }
@@ -87,12 +92,25 @@ final class PlaybackTest {
             LessonCluster cluster = new VirtualLessons(playback, playback::tick);
             List<String> left = List.of("slow", "pause n2", "cut n1-n3", "kill n4");
             cluster.run(left.get(seed % left.size()), LessonCluster.Manner.SHOWN);
-            Audience audience = new Thinking(playback, new Random(seed));
+            Audience audience = new Thinking(playback, new Random(seed), null);
             assertThat(new Classroom(cluster, Lesson.named(Lesson.all(), name), audience, () -> false).give())
                     .as("seed %d", seed)
                     .endsWith(" right.");
             assertThat(cluster.unhealthy()).isNull();
             assertThat(cluster.faults()).hasSize(seed % left.size() == 0 ? 1 : 0);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"kill n2", "pause n3", "isolate n4"})
+    void aLessonUndoesAClickThatIsInItsWay(String click) {
+        for (int seed = 1; seed <= SEEDS; seed++) {
+            Playback playback = new Playback(seed, List.of());
+            LessonCluster cluster = new VirtualLessons(playback, playback::tick);
+            Audience audience = new Thinking(playback, new Random(seed), click);
+            assertThat(new Classroom(cluster, Lesson.named(Lesson.all(), "minority"), audience, () -> false).give())
+                    .as("seed %d", seed)
+                    .endsWith(" right.");
         }
     }
 
@@ -110,7 +128,7 @@ final class PlaybackTest {
     void theSeedAndTheOrdersRepeatEveryMoment() {
         List<String> words = List.of(
                 ("put append get delete kill start pause resume isolate partition cut delay heal mend slow campaign transfer"
-                                + " n1 n2 n3 n4,n5 n1-n2 all leader g1 off 300ms a ' --timeout --from --read stale -")
+                                + " n1 n2 n3 n4,n5 n1-n2 all leader g1 off 300ms 0 a ' --timeout --from --read stale -")
                         .split(" "));
         for (int seed = 1; seed <= SEEDS; seed++) {
             Random random = new Random(seed);
@@ -132,6 +150,35 @@ final class PlaybackTest {
             first.goBackTo(200);
             assertThat(moment(first)).isEqualTo(moments.get(199));
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "delay n1-n2 0",
+                "cut n1-n2 --for 5s",
+                "cut n1-n2 n3-n4",
+                "get a --read stale:500ms",
+                "heal f99",
+                "put a --ttl"
+            })
+    void whatIsNotDoneAsAShellWouldIsRefused(String line) {
+        Playback playback = new Playback(1, List.of());
+        List<Integer> codes = new ArrayList<>();
+        playback.order(line, 2_000, ran -> codes.add(ran.code()));
+        assertThat(codes).containsExactly(2);
+        assertThat(playback.group().faults()).isEmpty();
+    }
+
+    @Test
+    void aWriteThatWaitsIsNotDoneBecauseTimeGoesBack() {
+        Playback playback = new Playback(1, List.of());
+        playback.order("kill n1 n2 n3", 2_000, ran -> {});
+        List<Integer> codes = new ArrayList<>();
+        playback.order("put a 1", 2_000, ran -> codes.add(ran.code()));
+        pass(playback, 5);
+        playback.goBackTo(2);
+        assertThat(codes).containsExactly(ExitCode.INTERRUPTED.code());
     }
 
     private static String moment(Playback playback) {
