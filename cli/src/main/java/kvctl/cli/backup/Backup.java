@@ -8,20 +8,19 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import kvctl.cli.options.ReadOptions;
 import kvctl.cli.print.Column;
 import kvctl.cli.print.Rows;
 import kvctl.cli.shell.Connection;
 import kvctl.cli.shell.Shell;
-import kvctl.cli.shell.Version;
 import kvctl.client.KvException;
 import kvctl.client.Machines;
 import kvctl.client.Reads;
 import kvctl.client.Result;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Lost;
+import kvctl.protocol.Build;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Response;
 import kvctl.protocol.Role;
@@ -164,11 +163,7 @@ public final class Backup implements Callable<Integer> {
 
     /** The nodes show the time in their metrics. One that is gone or too old for that does not spoil the backup. */
     private void tellNodes(ClusterView view) {
-        connection.ask(client -> CompletableFuture.allOf(view.nodes().stream()
-                .filter(ClusterView.Node::isUp)
-                .map(node -> Machines.noteBackup(client, node.place().nodeId(), TELL_MS)
-                        .exceptionally(untold -> null))
-                .toArray(CompletableFuture<?>[]::new)));
+        connection.ask(client -> view.askEach(id -> Machines.noteBackup(client, id, TELL_MS)));
     }
 
     /** Entries at the end of a log may have been committed, and no leader is there to tell. */
@@ -206,7 +201,7 @@ public final class Backup implements Callable<Integer> {
     private void save(BackupWriter out) throws IOException {
         int shards = connection.freshMap().shardGroups().length;
         String cluster = connection.map().clusterId();
-        out.write(new Part.Head(cluster, Version.NUMBER, System.currentTimeMillis(), shards));
+        out.write(new Part.Head(cluster, Build.THIS.number(), System.currentTimeMillis(), shards));
         for (int shard = 0; shard < shards; shard++) {
             savedKeys += save(shard, out);
         }

@@ -21,13 +21,13 @@ import kvctl.cli.shell.Position;
 import kvctl.cli.shell.Runner;
 import kvctl.cli.shell.Shell;
 import kvctl.cli.shell.TypedLines;
-import kvctl.cli.shell.Version;
 import kvctl.cli.words.CommandReader;
 import kvctl.cli.words.Copied;
 import kvctl.cli.words.Tokenizer;
 import kvctl.cli.words.Words;
 import kvctl.client.Result;
 import kvctl.cluster.local.Home;
+import kvctl.protocol.Build;
 import kvctl.text.ExitCode;
 import kvctl.text.FileError;
 import kvctl.text.UserException;
@@ -302,7 +302,7 @@ public final class Repl {
                         : "cluster " + seen.name() + ", " + seen.view().up() + " of "
                                 + seen.view().nodes().size() + " nodes up, "
                                 + Words.count(seen.view().map().dataGroups().size(), "group");
-        console.line(console.paint(Ink.BOLD, "kvctl " + Version.NUMBER) + "  " + cluster);
+        console.line(console.paint(Ink.BOLD, "kvctl " + Build.THIS.number()) + "  " + cluster);
         console.line(console.paint(
                 Ink.DIM, "Type ? for help, 'help prompt' for the next line, TAB to complete, \\q to leave."));
     }

@@ -3,11 +3,11 @@ package kvctl.cli.status;
 import java.util.Comparator;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import kvctl.client.KvClient;
 import kvctl.client.Machines;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.Tls;
+import kvctl.protocol.Vitals;
 
 /** The ends of the certificates that nodes run with; the files may have been renewed since. */
 final class CertificateEnds {
@@ -15,14 +15,9 @@ final class CertificateEnds {
 
     /** The ends by the node's name. Nodes are missing that do not answer, have no TLS, or are too old to tell. */
     static CompletableFuture<Map<String, Tls.Ends>> ask(KvClient client, ClusterView view) {
-        Map<String, Tls.Ends> ends = new ConcurrentHashMap<>();
-        return CompletableFuture.allOf(view.nodes().stream()
-                        .filter(ClusterView.Node::isUp)
-                        .map(node -> Machines.vitals(client, node.place().nodeId(), ClusterView.NODE_MS)
-                                .thenAccept(vitals -> ends.compute(node.place().name(), (name, none) -> vitals.ends()))
-                                .exceptionally(untold -> null))
-                        .toArray(CompletableFuture<?>[]::new))
-                .thenApply(done -> ends);
+        return view.askEach(
+                        id -> Machines.vitals(client, id, ClusterView.NODE_MS).thenApply(Vitals::ends))
+                .thenApply(view::byName);
     }
 
     /** The earliest ends, and what to do if they are near. @param ends of at least one node */

@@ -7,9 +7,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import kvctl.cli.print.Column;
 import kvctl.cli.print.Console;
@@ -98,27 +96,11 @@ public final class Doctor implements Callable<Integer> {
 
     /** The answers by the names of the nodes, in the order of the map. */
     private Map<String, Examination.Answer> answers(Connection connection, ClusterView view) {
-        Map<String, CompletableFuture<Examination.Answer>> asked = new LinkedHashMap<>();
-        connection.ask(client -> {
-            for (ClusterView.Node node :
-                    view.nodes().stream().filter(ClusterView.Node::isUp).toList()) {
-                long askedMs = System.currentTimeMillis();
-                asked.put(
-                        node.place().name(),
-                        Machines.vitals(
-                                        client,
-                                        node.place().nodeId(),
-                                        shell.settings().requestMs())
-                                .thenApply(
-                                        vitals -> new Examination.Answer(vitals, askedMs, System.currentTimeMillis()))
-                                .exceptionally(untold -> null));
-            }
-            return CompletableFuture.allOf(asked.values().toArray(CompletableFuture<?>[]::new));
-        });
-        Map<String, Examination.Answer> answers = new LinkedHashMap<>();
-        asked.forEach((node, answer) -> answers.put(node, answer.join()));
-        answers.values().removeIf(Objects::isNull);
-        return answers;
+        return view.byName(connection.ask(client -> view.askEach(id -> {
+            long askedMs = System.currentTimeMillis();
+            return Machines.vitals(client, id, shell.settings().requestMs())
+                    .thenApply(vitals -> new Examination.Answer(vitals, askedMs, System.currentTimeMillis()));
+        })));
     }
 
     /** The beginning of a command that reaches the same cluster. */

@@ -65,7 +65,7 @@ public final class Status implements Callable<Integer> {
     public Integer call() {
         Connection connection = shell.connection();
         ClusterView view = connection.view(null);
-        Map<Integer, String> versions = connection.ask(view::versions);
+        Map<Integer, String> versions = connection.ask(client -> view.versions(client, ClusterView.NODE_MS));
         boolean hasTls = connection.target().credentials().folder() != null;
         show(
                 view,

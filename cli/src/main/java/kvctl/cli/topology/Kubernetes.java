@@ -4,8 +4,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
-import kvctl.cli.shell.Version;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.Build;
 
 /**
  * A cluster as a StatefulSet. Its pods go by ordinal names, so the nodes of the exported topology have these, and the hosts that
@@ -13,7 +13,7 @@ import kvctl.node.topology.Topology;
  */
 final class Kubernetes {
     /** Kubernetes pulls "latest" at every start, also where the image was loaded by hand and no registry has it. */
-    private static final String TAG = Version.NUMBER.replaceAll("[^A-Za-z0-9_.-]+", "-");
+    private static final String TAG = Build.THIS.number().replaceAll("[^A-Za-z0-9_.-]+", "-");
 
     private static final String MANIFEST = """
             # Cluster '%1$s', written by 'kvctl topology export --format k8s'. kustomization.yaml adds the topology and the secrets.

@@ -6,7 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.IntFunction;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.protocol.FaultStatus;
@@ -102,23 +102,35 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
     }
 
     /**
-     * The releases that the nodes run, by node id. Those are missing that do not answer or are too old to tell.
+     * Asks all nodes that are up at the same time.
+     *
+     * @param question gets the id of a node
+     * @return the answers by node id, in the order of the map; a node that gives none, or null, is missing
      */
-    public CompletableFuture<Map<Integer, String>> versions(KvClient client) {
-        return versions(client, NODE_MS);
+    public <T> CompletableFuture<Map<Integer, T>> askEach(IntFunction<CompletableFuture<T>> question) {
+        Map<Integer, CompletableFuture<T>> asked = new LinkedHashMap<>();
+        nodes.stream()
+                .filter(Node::isUp)
+                .map(node -> node.place().nodeId())
+                .forEach(id -> asked.put(id, question.apply(id).exceptionally(untold -> null)));
+        return CompletableFuture.allOf(asked.values().toArray(CompletableFuture<?>[]::new))
+                .thenApply(done -> {
+                    Map<Integer, T> answers = new LinkedHashMap<>();
+                    asked.forEach((id, answer) -> answers.computeIfAbsent(id, none -> answer.join()));
+                    return answers;
+                });
     }
 
-    /** As above, with so much time for a node. */
+    /** The same by the names of the nodes. */
+    public <T> Map<String, T> byName(Map<Integer, T> byId) {
+        Map<String, T> named = new LinkedHashMap<>();
+        byId.forEach((id, each) -> named.put(node(id).place().name(), each));
+        return named;
+    }
+
+    /** The releases that the nodes run, by node id. Those are missing that do not answer or are too old to tell. */
     public CompletableFuture<Map<Integer, String>> versions(KvClient client, long nodeMs) {
-        Map<Integer, String> versions = new ConcurrentHashMap<>();
-        return CompletableFuture.allOf(nodes.stream()
-                        .filter(Node::isUp)
-                        .map(node -> node.place().nodeId())
-                        .map(id -> client.versionAsync(id, nodeMs)
-                                .thenAccept(version -> versions.put(id, version))
-                                .exceptionally(tooOld -> null))
-                        .toArray(CompletableFuture<?>[]::new))
-                .thenApply(done -> versions);
+        return askEach(id -> client.versionAsync(id, nodeMs));
     }
 
     /** The node that leads the group by its own word, of two the one with the higher term; null if none does. */

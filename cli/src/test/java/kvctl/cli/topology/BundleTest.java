@@ -17,8 +17,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import kvctl.cli.shell.Version;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.Build;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -172,7 +172,7 @@ class BundleTest {
         assertThat(pod.path("volumes").findValuesAsText("key"))
                 .isNotEmpty()
                 .allMatch(key -> manifests.contains("\n  " + key + ": "));
-        assertThat(pod.at("/containers/0/image").asText()).isEqualTo("kvctl:" + Version.NUMBER);
+        assertThat(pod.at("/containers/0/image").asText()).isEqualTo("kvctl:" + Build.THIS.number());
         assertThat(pod.at("/containers/0/imagePullPolicy").asText()).isEqualTo("IfNotPresent");
     }
 
