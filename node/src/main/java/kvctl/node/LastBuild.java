@@ -5,10 +5,10 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import kvctl.protocol.Build;
 import kvctl.storage.StorageException;
 import kvctl.text.FileError;
+import kvctl.text.SmallFile;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,8 +58,7 @@ final class LastBuild {
     void record() {
         try {
             if (!name.equals(Build.THIS.name())) {
-                Path next = Files.writeString(file.resolveSibling("build.new"), Build.THIS.name() + "\n");
-                Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+                SmallFile.replace(file, Build.THIS.name() + "\n");
             }
         } catch (IOException e) {
             LOG.warn("can't write {}: {}", file, FileError.why(e));

@@ -8,7 +8,6 @@ import java.lang.management.GarbageCollectorMXBean;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -21,6 +20,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
 import kvctl.text.FileError;
+import kvctl.text.SmallFile;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -136,8 +136,7 @@ public final class Machine {
     /** The file is not synced: after a power cut the backup looks older than it is, and that errs on the safe side. */
     private void writeBackupTime() {
         try {
-            Path next = Files.writeString(dataDirectory.resolve("last-backup.new"), backupMs + "\n", US_ASCII);
-            Files.move(next, backupFile, StandardCopyOption.ATOMIC_MOVE);
+            SmallFile.replace(backupFile, backupMs + "\n");
         } catch (IOException e) {
             LOG.warn("the time of the backup can't be kept in {}: {}", backupFile, FileError.why(e));
         }

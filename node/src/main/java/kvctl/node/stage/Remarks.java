@@ -1,12 +1,12 @@
 package kvctl.node.stage;
 
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
+import kvctl.text.SmallFile;
 
 /** Keeps the file that {@link Remark#read} reads. For the stage's thread. */
 final class Remarks {
@@ -38,9 +38,8 @@ final class Remarks {
             kept.remove(kept.get(0).kind() == Remark.Kind.RAFT ? 1 : 0);
         }
         try {
-            Path next = file.resolveSibling(Remark.FILE + ".new");
-            Files.write(next, kept.stream().map(Remark::line).toList(), StandardCharsets.UTF_8);
-            Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+            SmallFile.replace(
+                    file, kept.stream().map(each -> each.line() + "\n").collect(Collectors.joining()));
         } catch (IOException e) {
             System.err.println(remark.told() + " (" + e + ")"); // The stage's own output has it then.
         }
