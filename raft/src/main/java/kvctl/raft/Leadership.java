@@ -86,9 +86,11 @@ final class Leadership {
     }
 
     List<RaftStatus.Peer> peers() {
-        return followers.stream()
-                .map(p -> new RaftStatus.Peer(p.nodeId, p.matchIndex, p.nextIndex, p.mode.toString(), p.lastContactMs))
-                .toList();
+        List<RaftStatus.Peer> peers = new ArrayList<>(followers.size());
+        for (Progress p : followers) {
+            peers.add(new RaftStatus.Peer(p.nodeId, p.matchIndex, p.nextIndex, p.mode.toString(), p.lastContactMs));
+        }
+        return List.copyOf(peers);
     }
 
     Progress follower(int nodeId) {

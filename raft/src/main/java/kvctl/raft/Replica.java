@@ -401,6 +401,9 @@ final class Replica {
 
     /** Closes transfers whose follower needs no snapshot any more, or is not there. */
     void closeTransfers(long nowMs) {
+        if (sending.isEmpty()) {
+            return;
+        }
         sending.keySet().stream()
                 .filter(nodeId -> !raft.leads() || !raft.leadership().sendsSnapshotTo(nodeId, nowMs))
                 .toList()

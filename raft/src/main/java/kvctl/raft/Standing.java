@@ -73,11 +73,12 @@ final class Standing {
 
     /** A node that this replica can't follow; 0: there is none. */
     int contradictedBy() {
-        return contradicting.stream()
-                .mapToInt(Members.Member::nodeId)
-                .filter(nodeId -> !mayFollow(nodeId))
-                .findFirst()
-                .orElse(HardState.NOBODY);
+        for (Members.Member member : contradicting) {
+            if (!mayFollow(member.nodeId())) {
+                return member.nodeId();
+            }
+        }
+        return HardState.NOBODY;
     }
 
     private Members.Member member(int nodeId) {

@@ -235,7 +235,11 @@ public final class Turn {
 
     /** True if {@link #save} will write. */
     public boolean hasSaves() {
-        return !saves.isEmpty() || replicas.values().stream().anyMatch(replica -> replica.recovering);
+        boolean hasSaves = !saves.isEmpty();
+        for (Replica replica : replicas.values()) {
+            hasSaves |= replica.recovering;
+        }
+        return hasSaves;
     }
 
     /** Makes everything durable that the rest of this turn stands on. */
@@ -270,8 +274,12 @@ public final class Turn {
     }
 
     private void apply() {
-        List<Replica> applying =
-                replicas.values().stream().filter(Replica::hasCommitted).toList();
+        List<Replica> applying = new ArrayList<>();
+        for (Replica replica : replicas.values()) {
+            if (replica.hasCommitted()) {
+                applying.add(replica);
+            }
+        }
         if (applying.isEmpty()) {
             return;
         }
