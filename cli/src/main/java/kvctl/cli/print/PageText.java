@@ -3,6 +3,7 @@ package kvctl.cli.print;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
+import java.util.HexFormat;
 import java.util.Locale;
 
 /** Words of a page: keys, values, times and counts as people can read them. Stateless. */
@@ -95,8 +96,10 @@ public final class PageText {
             if (!plain && out == null) {
                 out = new StringBuilder(text.length() + 64).append(text, 0, i);
             }
-            if (out != null) {
-                out.append(plain ? String.valueOf(c) : String.format("\\u%04x", (int) c));
+            if (!plain) {
+                out.append("\\u").append(HexFormat.of().toHexDigits(c));
+            } else if (out != null) {
+                out.append(c);
             }
         }
         return out == null ? text : out.toString();
