@@ -31,7 +31,7 @@ final class NodeLog {
 
     /** Replaces whatever logging was configured. @param directory null: standard output */
     static void open(Path directory) {
-        LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
+        LoggerContext context = BareLogback.context();
         context.reset();
 
         context.putObject(CoreConstants.EVALUATOR_MAP, Map.of("xodus", new OfXodus()));

@@ -23,7 +23,6 @@ public final class NodeMain {
     /** Topology, port or data directory can't be used. */
     public static final int UNUSABLE = 8;
 
-    private static final Logger LOG = LoggerFactory.getLogger(NodeMain.class);
     private static final long POLL_MS = 1000;
 
     /** Who stops services kills what has not ended after ten seconds, and a slow disk needs some of them. */
@@ -41,15 +40,16 @@ public final class NodeMain {
      * @return the exit code of the process
      */
     public static int run(Orders orders) {
-        nameChannels();
+        spareNettysStart();
         // A container that was started anew has another address under its name.
         Security.setProperty("networkaddress.cache.ttl", "2");
         Security.setProperty("networkaddress.cache.negative.ttl", "1");
         Node node;
-        Supervisor supervisor = Supervisor.ofThisThread();
+        Supervisor supervisor;
         try {
             // Before anything refuses the start: the reason would otherwise be on stdout, too, as a second line.
             NodeLog.open(orders.log() == null ? null : Files.createDirectories(orders.log()));
+            supervisor = Supervisor.ofThisThread();
             supervisor.starting(orders.node() + " reads its data");
             node = Node.start(site(orders), orders.data(), NodeMain::die);
         } catch (TopologyException | NodeException | StorageException e) {
@@ -66,12 +66,18 @@ public final class NodeMain {
 
     /** For a process that runs a {@link kvctl.node.stage.ProgramStage} in place of a node; its log goes to standard output. */
     public static void prepareForPrograms() {
-        nameChannels();
+        spareNettysStart();
         NodeLog.open(null);
     }
 
-    /** Netty would look at all network interfaces for these two, for channel ids that nobody reads. */
-    private static void nameChannels() {
+    /** The logger is no constant: {@link NodeLog} has to come first, and commands that use this class need none. */
+    private static Logger log() {
+        return LoggerFactory.getLogger(NodeMain.class);
+    }
+
+    /** Netty would look at all network interfaces for channel ids that nobody reads, and prepare events that nobody records. */
+    private static void spareNettysStart() {
+        System.setProperty("io.netty.jfr.enabled", "false");
         System.setProperty("io.netty.machineId", "00:00:00:00:00:00");
         System.setProperty("io.netty.processId", "1");
     }
@@ -113,9 +119,9 @@ public final class NodeMain {
                             "the files in " + dataDirectory + " were deleted or moved while the node was running"));
                 }
             } while (launcher == null || process.isPresent() && process.get().isAlive());
-            LOG.info("the process that started this node, {}, has ended: stopping", launcher);
+            log().info("the process that started this node, {}, has ended: stopping", launcher);
         } catch (InterruptedException e) {
-            LOG.info("interrupted: stopping");
+            log().info("interrupted: stopping");
         }
     }
 
@@ -145,9 +151,9 @@ public final class NodeMain {
             String line = disk ? cause.getMessage() : "internal error: " + cause;
             System.err.println("node stopped: " + line);
             if (disk) {
-                LOG.error("stopped: {}", line);
+                log().error("stopped: {}", line);
             } else {
-                LOG.error("stopped: {}", line, cause);
+                log().error("stopped: {}", line, cause);
             }
             NodeLog.close();
         } finally {
@@ -158,7 +164,7 @@ public final class NodeMain {
     private static int complain(Orders orders, String message, Throwable cause, int code) {
         System.err.println(message);
         if (orders.log() != null || code == FAILED) { // Whoever collects standard output has the line already.
-            LOG.error("{}", message, code == FAILED ? cause : null);
+            log().error("{}", message, code == FAILED ? cause : null);
         }
         NodeLog.close();
         return code;

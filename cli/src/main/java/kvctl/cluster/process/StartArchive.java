@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.jar.Attributes;
 import java.util.jar.JarFile;
 import kvctl.client.Credentials;
@@ -23,11 +24,12 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.Home;
 import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Probe;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
-import kvctl.protocol.Role;
+import kvctl.protocol.NodeStatus;
 
 /**
  * Archives of loaded classes (CDS), for nodes, for commands, and for the verbs that read or write one key: a Java
@@ -46,11 +48,23 @@ public final class StartArchive {
     /** From this version on a machine can take classes from an archive as they are once they were linked. */
     private static final int LINKS = 24;
 
+    /** The machines that list classes end before the second compiler is of use. */
+    private static final String QUICK = "-XX:TieredStopAtLevel=1";
+
     /** Ctrl-C in the terminal is not meant for it. */
     private static final String BESIDE = "trap '' INT HUP TSTP; exec nice -n 19 \"$@\"";
 
     /** One of each command that needs no parser, and at the end a key that is missing. The shell script knows them, too. */
     public static final List<String> PLAIN = List.of("put a 1", "append a 2", "get a", "delete a", "get a");
+
+    /** The first node lists its classes; the second is there so that those of links and elections are among them. */
+    private static final String TOPOLOGY = """
+            cluster: setup
+            nodes: { n1: { port: %d }, n2: { port: %d } }
+            controller: [n1]
+            groups: { g1: [n1, n2] }
+            node: { faults: true }
+            """;
 
     private final Path dir;
     private final Path jar;
@@ -123,7 +137,7 @@ public final class StartArchive {
     }
 
     /**
-     * Makes them, by running a cluster of one node for a moment and talking to it. @throws IOException with one line
+     * Makes them, by running a cluster of two nodes for a moment and talking to it. @throws IOException with one line
      */
     public void build() throws IOException {
         Path temp = Files.createTempDirectory("kvctl-setup");
@@ -144,18 +158,12 @@ public final class StartArchive {
 
     private void listClasses(Path temp, Path nodeList, Path commandList, Path dataList) throws IOException {
         int port = freePort();
-        Topology topology = Topology.defaults("setup", 1, 1, port);
-        Path file = temp.resolve("topology.yaml");
-        Files.writeString(file, topology.toYaml(), StandardCharsets.UTF_8);
-        List<String> words = new ArrayList<>(List.of("-XX:DumpLoadedClassList=" + nodeList));
-        words.addAll(topology.node(1).settings().jvmFlags());
-        words.addAll(List.of("-jar", jar.toString(), "node", "run", "--topology", file.toString(), "--node", "n1"));
-        words.addAll(List.of("--data", temp.resolve("n1").resolve("data").toString()));
-        ProcessRef self = ProcessRef.self();
-        words.addAll(List.of("--launcher", self.pid() + ":" + self.startMs()));
-        Process node = java(temp, words);
+        Path file = Files.writeString(temp.resolve("topology.yaml"), TOPOLOGY.formatted(port, freePortBeside(port)));
+        List<Process> started = new ArrayList<>();
         try {
-            awaitLeader(node, new Endpoints.Node(1, "n1", Topology.DEFAULT_HOST, port));
+            started.add(startNode(temp, file, "n1", "-XX:DumpLoadedClassList=" + nodeList));
+            started.add(startNode(temp, file, "n2"));
+            awaitLeader(started, new Endpoints.Node(1, "n1", Topology.DEFAULT_HOST, port));
             say(port, "GET /v1/kv/a HTTP/1.0\r\n\r\n");
             say(port, "get a\r\nquit\r\n");
             List<Endpoints.Node> nodes = List.of(new Endpoints.Node(1, "n1", Topology.DEFAULT_HOST, port));
@@ -171,14 +179,28 @@ public final class StartArchive {
             }
             Files.write(dataList, classes);
         } finally {
-            ProcessRef.of(node.pid()).ifPresent(ProcessRef::terminate);
-            await(node);
+            started.forEach(node -> ProcessRef.of(node.pid()).ifPresent(ProcessRef::terminate));
+            for (Process node : started) {
+                await(node);
+            }
         }
+    }
+
+    private Process startNode(Path temp, Path topology, String name, String... options) throws IOException {
+        List<String> words = new ArrayList<>(Topology.Settings.DEFAULT.jvmFlags());
+        words.addAll(List.of(options));
+        words.addAll(List.of(QUICK, "-jar", jar.toString(), "node", "run"));
+        words.addAll(List.of("--topology", topology.toString(), "--node", name));
+        words.addAll(List.of("--data", temp.resolve(name).resolve("data").toString()));
+        words.addAll(List.of("--log", temp.resolve(name).resolve("log").toString()));
+        ProcessRef self = ProcessRef.self();
+        words.addAll(List.of("--launcher", self.pid() + ":" + self.startMs()));
+        return java(temp, words);
     }
 
     /** Writes down which classes a command needs that finds its cluster as commands do; it may also find nothing. */
     private void listCommand(Path temp, Path list, String... command) throws IOException {
-        List<String> words = new ArrayList<>(List.of("-XX:DumpLoadedClassList=" + list, "-XX:+UseSerialGC"));
+        List<String> words = new ArrayList<>(List.of("-XX:DumpLoadedClassList=" + list, "-XX:+UseSerialGC", QUICK));
         words.addAll(List.of("-cp", jar.toString(), mainClass()));
         words.addAll(List.of(command));
         await(java(temp, words));
@@ -212,19 +234,24 @@ public final class StartArchive {
         }
     }
 
-    private static void awaitLeader(Process process, Endpoints.Node node) throws IOException {
-        if (!Poll.until(NODE_READY_MS, STEP_MS, () -> leads(node) || !process.isAlive()) || !process.isAlive()) {
+    private static int freePortBeside(int taken) throws IOException {
+        int port = freePort();
+        return port == taken ? freePortBeside(taken) : port;
+    }
+
+    private static void awaitLeader(List<Process> processes, Endpoints.Node node) throws IOException {
+        BooleanSupplier hasEnded = () -> !processes.stream().allMatch(Process::isAlive);
+        if (!Poll.until(NODE_READY_MS, STEP_MS, () -> isReady(node) || hasEnded.getAsBoolean())
+                || hasEnded.getAsBoolean()) {
             throw new IOException("a node that was started for a moment did not become ready");
         }
     }
 
-    private static boolean leads(Endpoints.Node node) {
+    private static boolean isReady(Endpoints.Node node) {
         try {
-            return Probe.ask(Hello.ofClient("setup", "setup"), Credentials.NONE, node, 1_000)
-                    .status()
-                    .replicas()
-                    .stream()
-                    .allMatch(replica -> replica.is(Role.LEADER));
+            NodeStatus status = Probe.ask(Hello.ofClient("setup", "setup"), Credentials.NONE, node, 1_000)
+                    .status();
+            return !status.replicas().isEmpty() && ClusterView.unready(status) == null;
         } catch (IOException e) {
             return false; // Not yet.
         }
