@@ -38,15 +38,16 @@ final class BenchPageIT {
         BenchPage bench = new BenchPage(List.of(ATTACK), statistics.figures(12_000 * MS), course, incidents);
         Files.writeString(page, bench.text());
 
-        Browser browser = new Browser(directory);
-        String drawn = browser.drawn(page);
+        try (Browser browser = new Browser(directory)) {
+            String drawn = browser.drawn(page);
 
-        assertThat(drawn)
-                .contains("data-drawn=\"3 marks\"", "<svg", "Answers per second", "<td>kill n1", "<td>1.20 s")
-                .contains("&lt;/script&gt;", "{{data}}\\x00")
-                .doesNotContain("data-taken", "<img");
-        browser.picture(page, "bench-light");
-        browser.picture(page, "bench-dark", "--blink-settings=preferredColorScheme=0", "--force-dark-mode");
-        browser.picture(page, "bench-phone", "--window-size=400,2000");
+            assertThat(drawn)
+                    .contains("data-drawn=\"3 marks\"", "<svg", "Answers per second", "<td>kill n1", "<td>1.20 s")
+                    .contains("&lt;/script&gt;", "{{data}}\\x00")
+                    .doesNotContain("data-taken", "<img");
+            browser.picture(page, "bench-light", "light", 1440);
+            browser.picture(page, "bench-dark", "dark", 1440);
+            browser.picture(page, "bench-phone", "light", 400);
+        }
     }
 }

@@ -10,6 +10,7 @@ import kvctl.check.History;
 import kvctl.check.Linearizability;
 import kvctl.check.Operation;
 import kvctl.cli.trial.Timeline;
+import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -28,6 +29,13 @@ final class ReportPageIT {
         browser = new Browser(directory);
     }
 
+    @AfterAll
+    static void closeBrowser() {
+        if (browser != null) {
+            browser.close();
+        }
+    }
+
     @Test
     void drawsAViolationAndTheRunAroundIt() throws Exception {
         ReportSamples run = ReportSamples.run(true, 60, 30_000);
@@ -38,8 +46,8 @@ final class ReportPageIT {
 
         assertThat(drawn).containsPattern("data-drawn=\"\\d\\d keys, \\d{3,} marks, 4 in the window\"");
         assertThat(drawn).contains("<svg", "✗ impossible here: the key holds", "two leaders of g1 at once");
-        browser.picture(page, "violated-light");
-        browser.picture(page, "violated-dark", "--blink-settings=preferredColorScheme=0", "--force-dark-mode");
+        browser.picture(page, "violated-light", "light", 1440);
+        browser.picture(page, "violated-dark", "dark", 1440);
     }
 
     @Test
@@ -53,7 +61,7 @@ final class ReportPageIT {
 
         assertThat(browser.drawn(page)).containsPattern("data-drawn=\"\\d\\d keys, \\d{3,} marks, 0 in the window\"");
         assertThat(browser.drawn(empty)).contains("data-drawn=\"0 keys, ");
-        browser.picture(page, "ok-light");
+        browser.picture(page, "ok-light", "light", 1440);
     }
 
     @Test

@@ -206,14 +206,25 @@ public final class LivePage implements AutoCloseable {
                         answer -> !answer.contains("\"errorText\""));
     }
 
-    void resize(int width, int height) {
+    public void resize(int width, int height) {
         String size = "{\"width\":%d,\"height\":%d,\"deviceScaleFactor\":1,\"mobile\":false}";
         call("Emulation.setDeviceMetricsOverride", size.formatted(width, height));
     }
 
+    /** @param colors {@code light} or {@code dark} */
+    public void prefer(String colors) {
+        call(
+                "Emulation.setEmulatedMedia",
+                "{\"features\":[{\"name\":\"prefers-color-scheme\",\"value\":\"" + colors + "\"}]}");
+    }
+
+    public byte[] png() {
+        return picture("png", "\"optimizeForSpeed\":true");
+    }
+
     /** What it looks like, as WebP. */
     byte[] picture() {
-        return picture("\"quality\":85");
+        return picture("webp", "\"quality\":85");
     }
 
     /** The same of one element, in a quality that suits many pictures. */
@@ -221,11 +232,11 @@ public final class LivePage implements AutoCloseable {
         String box =
                 ask("(box => JSON.stringify({x: box.x, y: box.y, width: box.width, height: box.height, scale: 1}))("
                         + "document.querySelector('" + selector + "').getBoundingClientRect())");
-        return picture("\"quality\":50,\"clip\":" + box);
+        return picture("webp", "\"quality\":50,\"clip\":" + box);
     }
 
-    private byte[] picture(String how) {
-        String answer = call("Page.captureScreenshot", "{\"format\":\"webp\"," + how + "}");
+    private byte[] picture(String format, String how) {
+        String answer = call("Page.captureScreenshot", "{\"format\":\"" + format + "\"," + how + "}");
         Matcher data = DATA.matcher(answer);
         assertThat(data.find()).as(answer).isTrue();
         return Base64.getDecoder().decode(data.group(1));
