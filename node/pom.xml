@@ -94,6 +94,7 @@
               <includes>
                 <include>kvctl/node/mutants/**</include>
                 <include>kvctl/ClassBudget*</include>
+                <include>kvctl/Rounds*</include>
                 <include>META-INF/services/*</include>
               </includes>
             </configuration>

@@ -1,9 +1,12 @@
 package kvctl.cli.launch;
 
+import static kvctl.Rounds.FULL;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
 import kvctl.ClassBudget;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.view.Survey;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -38,19 +41,19 @@ final class ProgramExamplesIT {
     }
 
     /** A write that a program never answers is unknown only when its time is over. */
-    private Kvctl.Ran check(String nemesis, String every) throws Exception {
+    private Kvctl.Ran check(String time, String nemesis, String every, int seed) throws Exception {
         String report = temp.resolve("check.html").toString();
         return kvctl.run(
                 "check",
                 "run",
                 "--for",
-                "60s",
+                time,
                 "--nemesis",
                 nemesis,
                 "--every",
                 every,
                 "--seed",
-                "1",
+                "" + seed,
                 "--timeout",
                 "2s",
                 "--report",
@@ -69,7 +72,10 @@ final class ProgramExamplesIT {
                         .fails(2)
                         .err())
                 .contains("not an address");
-        assertThat(check("kill,pause,partition,drop", "5s").succeeds().out()).contains("\nok\t");
+        assertThat(check(FULL ? "60s" : "16s", "kill,pause,partition,drop", "4s", 1)
+                        .succeeds()
+                        .out())
+                .contains("\nok\t");
 
         kvctl.run("checkpoint", "save", "before").succeeds();
         assertThat(kvctl.run("-e", "wait healthy", "-e", "cas city Pune Agra")
@@ -93,7 +99,8 @@ final class ProgramExamplesIT {
             })
     void eachMistakeIsFoundWithinAMinute(String mistake, String nemesis, String seen, String shown) throws Exception {
         up("mistakes.py", mistake, 3);
-        Kvctl.Ran ran = check(nemesis, "4s").fails(11);
+        Kvctl.Ran ran = check("60s", nemesis, "4s", mistake.equals("2") ? seedThatKillsAFollowerFirst() : 1)
+                .fails(11);
         assertThat(ran.out()).contains("\nviolated\t", seen);
         assertThat(ran.err()).contains(shown, "timeline --messages --until");
         if (mistake.equals("2")) {
@@ -103,6 +110,15 @@ final class ProgramExamplesIT {
                     .as("of the program before the restart")
                     .doesNotContain(seen);
         }
+    }
+
+    /**
+     * A forgotten vote shows only where a voter comes back in the term of its vote, so the death of a leader shows nothing, and
+     * a whole minute of kills may miss it. Seed 1 begins with n1, seed 10 with n2.
+     */
+    private int seedThatKillsAFollowerFirst() {
+        ClusterDir dir = kvctl.cluster("program");
+        return "n1".equals(Survey.of(dir, dir.endpoints().nodes(), 60_000).leader("g1")) ? 10 : 1;
     }
 
     @Test
