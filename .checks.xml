@@ -187,7 +187,7 @@
             <configuration>
               <target>
                 <exec executable="${java.home}/bin/java" dir="${project.basedir}" failonerror="true">
-                  <arg value=".ci/Sizes.java"/>
+                  <arg line="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC .ci/Sizes.java"/>
                 </exec>
               </target>
             </configuration>

@@ -44,7 +44,7 @@
          reopened by reflection, hence the opening; the shipped jar has the same in its manifest. Processes that run side by
          side have ports and folders by the number of their fork, which Maven knows in a line like this only: as a property
          of its own it is empty. -->
-    <test.jvm>-Xmx768m -Xshare:auto --add-opens=java.base/sun.nio.ch=ALL-UNNAMED -Dio.netty.leakDetection.level=paranoid -Dkvctl.fork=${surefire.forkNumber} ${test.compiler}</test.jvm>
+    <test.jvm>-Xms384m -Xmx768m -XX:+UseSerialGC -Xshare:auto --add-opens=java.base/sun.nio.ch=ALL-UNNAMED -Dio.netty.leakDetection.level=paranoid -Dkvctl.fork=${surefire.forkNumber} ${test.compiler}</test.jvm>
     <!-- Most tests are over before the second compiler's work is worth half of their processor. -->
     <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
   </properties>

@@ -80,7 +80,7 @@
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
-          <forkCount>2</forkCount>
+          <forkCount>3</forkCount>
         </configuration>
       </plugin>
       <plugin>
@@ -268,6 +268,10 @@
             <!-- ClassBudget, from the tests of node. -->
             <junit.jupiter.extensions.autodetection.enabled>true</junit.jupiter.extensions.autodetection.enabled>
           </systemPropertyVariables>
+          <environmentVariables>
+            <!-- Shipped.cache(): nothing is written into the home of whoever builds. -->
+            <XDG_CACHE_HOME>${project.build.directory}/start-archives</XDG_CACHE_HOME>
+          </environmentVariables>
         </configuration>
         <executions>
           <execution>

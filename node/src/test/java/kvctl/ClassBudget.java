@@ -63,7 +63,7 @@ public final class ClassBudget implements BeforeAllCallback, AfterAllCallback {
             System.out.printf(
                     "%s: %.0f s of a processor in %.0f s%n",
                     test.getSimpleName(), spent, (System.nanoTime() - beforeNs) / 1e9);
-            if ("full".equals(System.getProperty("kvctl.rounds"))) {
+            if (Rounds.FULL) {
                 return; // The budgets are those of the usual rounds.
             }
             Costs costs = test.getAnnotation(Costs.class);

@@ -2,6 +2,8 @@ package kvctl.cli;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
+import static kvctl.cli.Shipped.COMMAND;
+import static kvctl.cli.Shipped.JAR;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -9,7 +11,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 import java.util.jar.Attributes;
 import java.util.jar.JarFile;
 import java.util.stream.Stream;
@@ -18,8 +19,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The shipped files as real processes: the command, the same file under {@code java -jar}, and what is in the jar. */
 final class CommandIT {
-    private static final Path JAR = Path.of(System.getProperty("kvctl.jar"));
-    private static final Path COMMAND = Path.of(System.getProperty("kvctl.command"));
     private static final String JAVA =
             Path.of(System.getProperty("java.home"), "bin", "java").toString();
 
@@ -56,10 +55,7 @@ final class CommandIT {
 
     @Test
     void dataVerbsStartFromTheArchiveThatSetupMakes() throws Exception {
-        Map<String, String> env = Map.of("KVCTL_JAVA", JAVA, "XDG_CACHE_HOME", home.toString());
-        assertThat(run(env, COMMAND.toString(), "setup").code).isZero();
-        Map<String, String> verbose = new TreeMap<>(env);
-        verbose.put("KVCTL_JAVA_OPTS", "-Xlog:class+load");
+        Map<String, String> verbose = Map.of("KVCTL_JAVA", JAVA, "KVCTL_JAVA_OPTS", "-Xlog:class+load");
         Ran ran = run(verbose, COMMAND.toString(), "get", "a");
         assertThat(ran.out).contains("kvctl.cli.Main source: shared objects file");
         assertThat(ran.out.lines().filter(line -> line.contains("source: file:")))
@@ -103,7 +99,7 @@ final class CommandIT {
         for (String locale : List.of("A=", "LANG=C", "LC_CTYPE=POSIX", "LC_ALL=C")) {
             String command =
                     "cd M*; exec env -i HOME=\"$PWD\" KVCTL_HOME=\"$PWD\"/h PATH=/usr/bin:/bin SHELL=/bin/sh KVCTL_JAVA="
-                            + JAVA + " " + locale + " " + COMMAND.toAbsolutePath();
+                            + JAVA + " XDG_CACHE_HOME=\"$XDG_CACHE_HOME\" " + locale + " " + COMMAND.toAbsolutePath();
             Ran script = run(Map.of(), "sh", "-c", "cd '" + home + "'; " + command + " -f *.kv");
             assertThat(script.err).as(locale).isEmpty();
             assertThat(script.out).isEqualTo("gr\u00fcn\n");
@@ -331,6 +327,7 @@ final class CommandIT {
                 .redirectError(err.toFile());
         builder.environment().keySet().removeIf(each -> each.startsWith("KVCTL_") || each.equals("JAVA_HOME"));
         builder.environment().put("KVCTL_HOME", home.resolve("state").toString());
+        builder.environment().put("XDG_CACHE_HOME", Shipped.cache().toString());
         builder.environment().putAll(env);
         Process process = builder.start();
         try {

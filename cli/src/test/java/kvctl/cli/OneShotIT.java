@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 final class OneShotIT {
     private static final String JAVA =
             Path.of(System.getProperty("java.home"), "bin", "java").toString();
-    private static final String JAR = System.getProperty("kvctl.jar");
+    private static final String JAR = Shipped.JAR.toString();
 
     /**
      * Of the JDK and of ours; each costs time, and a library that sneaks in costs hundreds. Measured: 1,010 to 1,170.

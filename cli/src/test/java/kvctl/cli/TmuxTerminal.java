@@ -40,7 +40,8 @@ public final class TmuxTerminal {
                 Integer.toString(columns),
                 "-y",
                 Integer.toString(lines),
-                "env KVCTL_HOME='" + home + "' KVCTL_CLUSTER= KVCTL_TIMEOUT=60s TERM=xterm-256color PS1='shell> ' sh");
+                "env KVCTL_HOME='" + home + "' XDG_CACHE_HOME='" + Shipped.cache()
+                        + "' KVCTL_CLUSTER= KVCTL_TIMEOUT=60s TERM=xterm-256color PS1='shell> ' sh");
     }
 
     /** Enter waits for the prompt, so that what is typed is not eaten by a command that reads. */

@@ -1,5 +1,6 @@
 package kvctl.node;
 
+import static kvctl.Rounds.FULL;
 import static kvctl.node.TestCluster.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -35,7 +36,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(600)
 class DamagedFilesTest {
-    private static final boolean FULL = "full".equals(System.getProperty("kvctl.rounds"));
     private static final Freshness HERE = new Freshness(Freshness.Level.LINEARIZABLE, true, 0, 0);
     private static final int VALUE_BYTES = 600_000;
 

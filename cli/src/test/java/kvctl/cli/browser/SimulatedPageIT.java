@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import kvctl.cli.Shipped;
 import kvctl.cli.launch.LivePage;
 import kvctl.sim.SeedRun;
 import org.junit.jupiter.api.AfterAll;
@@ -15,10 +16,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The one file that the build makes, opened from the disk in a real browser. */
 final class SimulatedPageIT {
-    private static final String FILE = Path.of(System.getProperty("kvctl.jar"))
-            .resolveSibling("raft.html")
-            .toUri()
-            .toString();
+    private static final String FILE =
+            Shipped.JAR.resolveSibling("raft.html").toUri().toString();
     private static final String LEADER = "document.querySelector('.figure.leads text.in')?.textContent";
     private static final String STATE = "document.getElementById('state')?.textContent";
     private static final String FIGURES =

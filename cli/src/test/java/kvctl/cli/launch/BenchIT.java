@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import kvctl.cli.Shipped;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -227,7 +228,7 @@ final class BenchIT {
                                                     .toString(),
                                             "-Xlog:class+load:file=" + temp.resolve("loaded"),
                                             "-jar",
-                                            System.getProperty("kvctl.jar"),
+                                            Shipped.JAR.toString(),
                                             "-c",
                                             "127.0.0.1:" + kvctl.basePort()),
                                     words.stream())

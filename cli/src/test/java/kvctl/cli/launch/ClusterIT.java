@@ -14,6 +14,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import kvctl.ClassBudget;
+import kvctl.cli.Shipped;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.ProcessRef;
@@ -318,7 +319,7 @@ final class ClusterIT {
 
     @Test
     void afterSetupNodesStartFromAnArchiveOfTheirClasses() throws Exception {
-        Kvctl without = new Kvctl(temp.resolve("a home"), Kvctl.JAR, temp.resolve("cache"));
+        Kvctl without = new Kvctl(temp.resolve("a home"), Shipped.COMMAND, temp.resolve("cache"));
         assertThat(without.run("cluster", "up", "--dry-run").succeeds().out()).doesNotContain("SharedArchiveFile");
         Matcher archive = Pattern.compile("-XX:SharedArchiveFile=(\\S+)")
                 .matcher(up("--dry-run").succeeds().out());

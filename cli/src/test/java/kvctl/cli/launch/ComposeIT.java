@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import kvctl.cli.Shipped;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -89,7 +90,7 @@ final class ComposeIT {
                 copy(file, temp.resolve(file.getFileName()));
             }
         }
-        copy(Path.of(System.getProperty("kvctl.command")), temp.resolve("kvctl"));
+        copy(Shipped.COMMAND, temp.resolve("kvctl"));
     }
 
     @Test

@@ -25,7 +25,7 @@ final class CountingGuest {
     private static final int PATIENCE_MS = 30_000;
 
     /** It is about what becomes of a request, not about how many there are. */
-    private static final long PAUSE_NS = 10_000_000;
+    private static final long PAUSE_NS = 30_000_000;
 
     /** Of all groups. */
     static final int KEYS = 8;

@@ -1,5 +1,6 @@
 package kvctl.cli.launch;
 
+import static kvctl.Rounds.FULL;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -21,8 +22,6 @@ import org.junit.jupiter.api.io.TempDir;
 final class ExamplesIT {
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
     private static final Path EXAMPLES = ROOT.resolve("examples");
-
-    private static final boolean FULL = "full".equals(System.getProperty("kvctl.rounds"));
 
     @TempDir
     Path temp;

@@ -1,6 +1,7 @@
 package kvctl.cli.launch;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static kvctl.Rounds.FULL;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
@@ -34,7 +35,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class FaultsUnderLoadIT {
-    private static final boolean FULL = "full".equals(System.getProperty("kvctl.rounds"));
     private static final int WRITERS = 6;
     private static final long PAUSE_NS = 10_000_000;
     private static final Duration PATIENCE = Duration.ofSeconds(60);

@@ -8,10 +8,8 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -19,6 +17,7 @@ import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import kvctl.cli.Shipped;
 import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
@@ -47,8 +46,6 @@ final class Kvctl {
     private static final int FORKS = 4;
 
     private static final int PORTS = 22_000 / FORKS;
-
-    static final Path JAR = Path.of(System.getProperty("kvctl.jar"));
 
     /** A third of what a node of a short test does would be to compile code that it hardly runs again. */
     static final String QUICK_NODES = "--jvm-arg=-XX:CompileThresholdScaling=10";
@@ -88,7 +85,7 @@ final class Kvctl {
 
     /** Its nodes start from the archive that all tests share: that is half the work of a start. */
     Kvctl(Path home) throws IOException {
-        this(home, JAR, Archives.CACHE);
+        this(home, Shipped.COMMAND, Shipped.cache());
     }
 
     /**
@@ -121,32 +118,7 @@ final class Kvctl {
     }
 
     private static final class InProcess {
-        static final ShippedJar SHIPPED = new ShippedJar(JAR);
-    }
-
-    /** Beside the jar, made by the first test that needs it. */
-    private static final class Archives {
-        static final Path CACHE = JAR.resolveSibling("start-archives");
-
-        static {
-            try (FileChannel lock = FileChannel.open(
-                    Files.createDirectories(CACHE).resolve("lock"),
-                    StandardOpenOption.CREATE,
-                    StandardOpenOption.WRITE)) {
-                lock.lock(); // The tests of two processes want it at the same time.
-                StartArchive archive = new StartArchive(Map.of("XDG_CACHE_HOME", CACHE.toString()), JAR);
-                if (archive.nodeFlag().isEmpty()) {
-                    new Kvctl(CACHE.resolve("home"), JAR, CACHE).run("setup").succeeds();
-                }
-            } catch (IOException | InterruptedException e) {
-                throw new IllegalStateException("kvctl setup failed", e);
-            }
-        }
-    }
-
-    /** Where all tests look for archives of classes. */
-    static Path cache() {
-        return Archives.CACHE;
+        static final ShippedJar SHIPPED = new ShippedJar(Shipped.COMMAND);
     }
 
     int basePort() {
@@ -169,7 +141,7 @@ final class Kvctl {
 
     /** In this process, unless it is about another jar or another place. */
     Ran run(String... words) throws IOException, InterruptedException {
-        if (!jar.equals(JAR) || !prefix.isEmpty() || !environment.isEmpty()) {
+        if (!jar.equals(Shipped.COMMAND) || !prefix.isEmpty() || !environment.isEmpty()) {
             return runAlone(words);
         }
         Files.createDirectories(home);

@@ -1,5 +1,6 @@
 package kvctl.cli.launch;
 
+import static kvctl.Rounds.FULL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -114,11 +115,14 @@ final class LessonIT {
                 .toList();
     }
 
-    /** The size of the group means nothing to 'behind', which takes longest. */
+    /**
+     * The lecture below has every lesson. Here they are those that deal out their parts by the size of the group or choose among
+     * groups, and with full rounds all but 'behind', which takes longest and depends on neither.
+     */
     @Test
     void eachGoesAsItSaysOnThreeNodesInTwoGroups() throws Exception {
         kvctl.run("join", "g2", "n1", "n2", "n3", "--wait").succeeds();
-        for (String lesson : lessons()) {
+        for (String lesson : FULL ? lessons() : List.of("minority", "split-vote", "move")) {
             if (!lesson.equals("behind")) {
                 assertThat(kvctl.run("lesson", lesson, "--auto").succeeds().out())
                         .doesNotContainPattern(UNNAMED)

@@ -1,6 +1,7 @@
 package kvctl.cli.launch;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static kvctl.Rounds.FULL;
 import static kvctl.cli.launch.ShardCluster.until;
 
 import java.nio.file.Path;
@@ -37,7 +38,6 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 final class MoveFaultsIT {
-    private static final boolean FULL = "full".equals(System.getProperty("kvctl.rounds"));
     private static final int SHARDS = 8;
     private static final int LARGE = 0;
     private static final int SMALL = 1;

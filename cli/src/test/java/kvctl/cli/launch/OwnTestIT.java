@@ -15,6 +15,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.tools.ToolProvider;
+import kvctl.cli.Shipped;
 import org.apiguardian.api.API;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -76,11 +77,12 @@ final class OwnTestIT {
     private void passes(String name, String code) throws Exception {
         Path source = Files.writeString(temp.resolve(name + ".java"), code);
         List<Path> jars =
-                Stream.concat(Stream.of(Kvctl.JAR, temp), JUNIT.stream()).toList();
+                Stream.concat(Stream.of(Shipped.COMMAND, temp), JUNIT.stream()).toList();
         String path = jars.stream().map(Path::toString).collect(Collectors.joining(":"));
         String[] words = {"-cp", path, "-d", temp.toString(), source.toString()};
         assertThat(ToolProvider.getSystemJavaCompiler().run(null, null, null, words))
                 .isZero();
+        Shipped.cache(); // The build names it in the environment of this process.
         List<Path> before = leftovers();
         List<URL> places = new ArrayList<>();
         for (Path each : jars) {

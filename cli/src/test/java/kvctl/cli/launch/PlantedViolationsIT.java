@@ -1,5 +1,6 @@
 package kvctl.cli.launch;
 
+import static kvctl.Rounds.FULL;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -11,6 +12,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import kvctl.cli.Shipped;
 import kvctl.node.mutants.Mutant;
 import kvctl.node.mutants.Sources;
 import org.junit.jupiter.api.AfterEach;
@@ -30,7 +32,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  */
 @Tag("slow")
 final class PlantedViolationsIT {
-    private static final boolean FULL = "full".equals(System.getProperty("kvctl.rounds"));
     private static final String ONLY = System.getProperty("kvctl.mutant", "");
     private static final Path ROOT = Path.of("..");
     private static final String STALE_READ = "a leader reads without asking whether it still leads";
@@ -96,7 +97,7 @@ final class PlantedViolationsIT {
         assertThat(Files.readString(page)).contains("not linearizable");
         if (FULL) {
             leaveNothing();
-            up(Kvctl.JAR, "sound");
+            up(Shipped.COMMAND, "sound");
             assertThat(check(mutant, 1, page).succeeds().out())
                     .as("without the bug")
                     .contains("\nok\t");
@@ -114,7 +115,7 @@ final class PlantedViolationsIT {
     /** The shipped jar with the mutant's classes in it. */
     private Path plant(Mutant mutant) throws IOException {
         Path jar = temp.resolve("kvctl.jar");
-        Files.copy(Kvctl.JAR, jar);
+        Files.copy(Shipped.JAR, jar);
         try (Sources sources = new Sources();
                 FileSystem zip = FileSystems.newFileSystem(URI.create("jar:" + jar.toUri()), Map.of())) {
             for (Map.Entry<String, byte[]> changed :

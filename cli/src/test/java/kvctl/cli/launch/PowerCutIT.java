@@ -1,5 +1,6 @@
 package kvctl.cli.launch;
 
+import static kvctl.Rounds.FULL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -33,7 +34,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class PowerCutIT {
-    private static final boolean FULL = "full".equals(System.getProperty("kvctl.rounds"));
     private static final int ROUNDS = FULL ? 10 : 1;
     private static final Duration LOAD = Duration.ofSeconds(FULL ? 40 : 3);
     private static final int WRITERS = 32;

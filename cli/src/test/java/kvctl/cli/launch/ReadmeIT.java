@@ -1,6 +1,8 @@
 package kvctl.cli.launch;
 
 import static java.util.Map.entry;
+import static kvctl.Rounds.FULL;
+import static kvctl.cli.Shipped.COMMAND;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -16,6 +18,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.ClassBudget;
+import kvctl.cli.Shipped;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -31,9 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 @ClassBudget.Costs(seconds = 100, because = "each command of the pages starts a Java machine of its own")
 final class ReadmeIT {
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
-    private static final Path COMMAND = Path.of(System.getProperty("kvctl.command"));
     private static final List<String> SHELLS = List.of("bash", "zsh");
-    private static final boolean FULL = "full".equals(System.getProperty("kvctl.rounds"));
 
     /** Lines that are not run here by how they begin, and why. */
     private static final Map<String, String> NOT_HERE = Map.ofEntries(
@@ -115,7 +116,6 @@ final class ReadmeIT {
             for (String name : SHELLS) {
                 shells.add(new TypedShell(name, folder, setting()));
             }
-            shells.get(0).paste("kvctl setup"); // As install.sh does.
             int next = 0;
             for (Manual page : typed()) {
                 if (FULL) {
@@ -316,7 +316,7 @@ final class ReadmeIT {
                 "KVCTL_JAVA_OPTS",
                 "-XX:TieredStopAtLevel=1",
                 "XDG_CACHE_HOME",
-                Kvctl.cache().toString());
+                Shipped.cache().toString());
     }
 
     /** What a shell makes of all blocks, with each command's words in brackets. No command runs, but for the shell's own. */

@@ -19,6 +19,7 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import kvctl.cli.Shipped;
 import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
@@ -65,7 +66,7 @@ final class RunningItIT {
         certs = home.resolve("certs");
         Path bin = Files.createDirectories(home.resolve(".local/bin"));
         Files.copy(oldRelease(), bin.resolve("kvctl"), StandardCopyOption.COPY_ATTRIBUTES);
-        Files.copy(Path.of(System.getProperty("kvctl.command")), home.resolve("kvctl.new"));
+        Files.copy(Shipped.COMMAND, home.resolve("kvctl.new"));
         Manual page = Manual.all(ROOT).stream()
                 .filter(each -> each.file().equals(PAGE))
                 .findFirst()
@@ -96,7 +97,7 @@ final class RunningItIT {
         if (System.getProperty("kvctl.old") != null) {
             return Path.of(System.getProperty("kvctl.old"));
         }
-        Path folder = Files.createDirectories(Kvctl.JAR.resolveSibling("release-" + OLD_COMMIT));
+        Path folder = Files.createDirectories(Shipped.COMMAND.resolveSibling("release-" + OLD_COMMIT));
         Path command = folder.resolve("cli/target/kvctl");
         if (!Files.exists(command)) {
             String archive = "git -C \"$0\" archive -o \"$PWD/sources.tar\" " + OLD_COMMIT;

@@ -6,13 +6,15 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import kvctl.cli.Shipped;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 import kvctl.cluster.local.ClusterDir;
 
 /**
  * Three nodes with one group, for all tests of this process that need no other cluster. Whoever takes it may break it, and gives it
- * back: then all nodes run again, without a fault or a key, and the groups are those of the beginning.
+ * back: then all nodes run again, without a fault or a key, and the groups are those of the beginning. Between tests the nodes
+ * are paused, since their heartbeats would take a tenth of a processor.
  */
 final class SharedCluster {
     /** Null: there is none yet, or the last one could not be put right. */
@@ -30,12 +32,15 @@ final class SharedCluster {
         }
         isTaken = false;
         if (kvctl == null) {
-            Path home = Kvctl.JAR.resolveSibling("shared-cluster-" + Kvctl.FORK);
+            Path home = Shipped.COMMAND.resolveSibling("shared-cluster-" + Kvctl.FORK);
             ClusterDir.deleteTree(home);
             Kvctl next = new Kvctl(home);
             next.up("--nodes", "3", "--groups", "1");
             fresh = seen(next);
             kvctl = next;
+        } else {
+            isTaken = true; // If it does not come back, the next test gets another one.
+            kvctl.run("-e", "resume all", "-e", "wait healthy --timeout 90s").succeeds();
         }
         isTaken = true;
         return kvctl;
@@ -53,6 +58,7 @@ final class SharedCluster {
             used.run("-e", "resume all", "-e", "heal", "-e", "start all").succeeds();
             deleteKeys(used);
             assertThat(seen(used)).isEqualTo(fresh);
+            used.run("pause", "all").succeeds();
             kvctl = used;
         } finally {
             if (kvctl == null) {

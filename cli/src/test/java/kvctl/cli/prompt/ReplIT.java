@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
+import kvctl.cli.Shipped;
 import kvctl.cli.TmuxTerminal;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
@@ -37,8 +38,7 @@ final class ReplIT {
     void openTerminal() throws Exception {
         terminal = new TmuxTerminal(home, 100, 40);
         started = true;
-        terminal.type(
-                System.getProperty("kvctl.command") + " cluster up --wait 120s --base-port " + TmuxTerminal.freePort());
+        terminal.type(Shipped.COMMAND + " cluster up --wait 120s --base-port " + TmuxTerminal.freePort());
         terminal.seeLast(PROMPT);
     }
 
@@ -237,7 +237,7 @@ final class ReplIT {
                 .containsPattern("\nwait (healthy|leader:\\w+)\nexpect get rec:1 'one, two, three'\n")
                 .doesNotContain("ptu", "record o");
         clear();
-        terminal.type("\\! " + System.getProperty("kvctl.command") + " -f " + script + " >/dev/null; echo ended $?");
+        terminal.type("\\! " + Shipped.COMMAND + " -f " + script + " >/dev/null; echo ended $?");
         terminal.see("\nended ");
         terminal.see("\nended 0\n");
     }
@@ -249,7 +249,7 @@ final class ReplIT {
     @Order(10)
     void controlCEndsOnlyTheRunningCommandOnADumbTerminalToo() throws Exception {
         terminal.tmux("new-window", "-t", "r", "env KVCTL_HOME='" + home + "' TERM=dumb PS1='shell> ' sh");
-        terminal.type(System.getProperty("kvctl.command"));
+        terminal.type(Shipped.COMMAND.toString());
         seeDumbPrompt();
         terminal.type("\\watch status");
         terminal.see("Ctrl-C ends it");
@@ -330,7 +330,7 @@ final class ReplIT {
         terminal.key("C-d");
         terminal.see("Stopped in");
         terminal.seeLast("shell>");
-        terminal.type(System.getProperty("kvctl.command") + " get user:1; echo code $?");
+        terminal.type(Shipped.COMMAND + " get user:1; echo code $?");
         terminal.see("code 4");
         started = false;
         terminal.tmux("kill-server");

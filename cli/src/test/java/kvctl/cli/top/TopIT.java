@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import kvctl.cli.Shipped;
 import kvctl.cli.TmuxTerminal;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
@@ -23,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 final class TopIT {
-    private static final String KVCTL = System.getProperty("kvctl.command");
+    private static final String KVCTL = Shipped.COMMAND.toString();
     private static final Pattern LEADER = Pattern.compile("g1 +n([123]) leads");
 
     @TempDir
