@@ -5,10 +5,11 @@ set -eu
 least=17
 prefix=${HOME:-/root}/.local
 mode=install
+rounds=
 
 usage() {
   cat <<'END'
-usage: ./install.sh [--prefix DIR] [--test] [--help]
+usage: ./install.sh [--prefix DIR] [--test [--long]] [--help]
 
   Gets a JDK (17 or newer) and Maven if they are missing, builds kvctl if the
   sources are newer than the last build, and installs the one file
@@ -16,7 +17,8 @@ usage: ./install.sh [--prefix DIR] [--test] [--help]
 
   --test  gets the tools (also tmux, zsh, Chromium, Python and Redis, for the
           tests that drive a terminal, another shell, a browser and the example
-          programs) and runs every check and test; installs nothing.
+          programs) and runs the checks and tests; installs nothing.
+  --long  with --test: also the long tests, as CI and a release do.
 END
 }
 
@@ -30,6 +32,7 @@ have() { command -v "$1" >/dev/null 2>&1; }
 while [ $# -gt 0 ]; do
   case $1 in
     --test) mode='test' ;;
+    --long) rounds=-Dkvctl.rounds=long ;;
     --prefix)
       [ $# -gt 1 ] || fail "--prefix needs a folder"
       shift
@@ -45,6 +48,7 @@ while [ $# -gt 0 ]; do
   shift
 done
 [ -n "$prefix" ] || fail "--prefix needs a folder"
+[ -z "$rounds" ] || [ $mode = test ] || fail "--long goes with --test"
 case $prefix in
   /*) ;;
   *) prefix=$PWD/$prefix ;; # as seen from where the caller stands, before the next line moves
@@ -171,7 +175,7 @@ if [ -n "$missing" ]; then
 fi
 
 if [ $mode = test ]; then
-  exec mvn -B verify
+  exec mvn -B verify $rounds
 fi
 
 built=cli/target/kvctl

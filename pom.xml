@@ -39,7 +39,7 @@
     <spotless.skip>true</spotless.skip>
 
     <!-- JUnit tags that are left out; see the profiles. -->
-    <excludedTags>full</excludedTags>
+    <excludedTags>full,long</excludedTags>
     <!-- One place for what every test process gets. Xodus hides a lost fsync when an interrupted channel cannot be
          reopened by reflection, hence the opening; the shipped jar has the same in its manifest. Processes that run side by
          side have ports and folders by the number of their fork, which Maven knows in a line like this only: as a property
@@ -280,7 +280,6 @@
               <palantirJavaFormat>
                 <version>2.103.0</version>
               </palantirJavaFormat>
-              <removeUnusedImports/>
             </java>
           </configuration>
         </plugin>
@@ -314,7 +313,20 @@
         </property>
       </activation>
       <properties>
-        <excludedTags>full,slow</excludedTags>
+        <excludedTags>full,long,slow</excludedTags>
+      </properties>
+    </profile>
+    <profile>
+      <!-- mvn verify -Dkvctl.rounds=long: also the situations that take longest, more seeds, and the tests of the simulators. -->
+      <id>long</id>
+      <activation>
+        <property>
+          <name>kvctl.rounds</name>
+          <value>long</value>
+        </property>
+      </activation>
+      <properties>
+        <excludedTags>full</excludedTags>
       </properties>
     </profile>
     <profile>

@@ -11,7 +11,7 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
-      - run: ./install.sh --test
+      - run: ./install.sh --test --long
       - run: sha256sum kvctl > kvctl.sha256
         working-directory: cli/target
       - name: Attach the command, its checksum and the simulated page

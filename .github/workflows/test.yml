@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v6
-      - run: ./install.sh --test
+      - run: ./install.sh --test --long
       - uses: actions/upload-artifact@v5
         if: failure()
         with:

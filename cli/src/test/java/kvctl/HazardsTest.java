@@ -16,7 +16,7 @@ import java.util.regex.Pattern;
 import kvctl.TestSources.TestMethod;
 import org.junit.jupiter.api.Test;
 
-/** Every rule of {@code raft/HAZARDS.md} names a test that bears its id, or a reason why there is none. */
+/** Every rule of {@code raft/HAZARDS.md} names a test that bears its id and runs in every build, or a reason why there is none. */
 class HazardsTest {
     private static final Path PAGE = TestSources.ROOT.resolve("raft/HAZARDS.md");
     private static final int HAZARDS = 117;
@@ -105,6 +105,10 @@ class HazardsTest {
                     @Disabled
                     void A4_isOff() {}
 
+                    @Tag("long")
+                    @Test
+                    void A6_isNotInEveryBuild() {}
+
                     @TestFactory
                     Stream<DynamicTest> A5_made() {}
                 }
@@ -113,5 +117,7 @@ class HazardsTest {
         assertThat(idsOf(found.get(0))).containsExactly("D4", "D5", "E2", "R1");
         assertThat(idsOf(found.get(1))).isEmpty();
         assertThat(idsOf(found.get(2))).containsExactly("A5");
+        assertThat(TestSources.in("Y", "@Tag(\"full\")\nclass Y {\n\n    @Test\n    void A7_ofTheClass() {}\n}\n"))
+                .isEmpty();
     }
 }

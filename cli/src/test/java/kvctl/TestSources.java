@@ -17,6 +17,10 @@ public final class TestSources {
     private static final Pattern TEST =
             Pattern.compile("^ +@(Test|ParameterizedTest|TestFactory|Seeds)\\b", Pattern.MULTILINE);
 
+    private static final String NOT_IN_EVERY_BUILD = "@(Disabled|Tag\\(\"(long|full)\"\\))";
+    private static final Pattern OFF = Pattern.compile(NOT_IN_EVERY_BUILD);
+    private static final Pattern CLASS_IS_OFF = Pattern.compile("^" + NOT_IN_EVERY_BUILD, Pattern.MULTILINE);
+
     private static final Pattern PACKAGE = Pattern.compile("^package ([\\w.]+);", Pattern.MULTILINE);
     private static final Pattern NAME = Pattern.compile("^ +(?:[\\w<>]+ )+(\\w+)\\(", Pattern.MULTILINE);
 
@@ -66,19 +70,20 @@ public final class TestSources {
         }
     }
 
-    /** The tests of one file; those that are switched off are none. */
+    /** The tests of one file that every build runs. */
     static List<TestMethod> in(String className, String source) {
         List<TestMethod> found = new ArrayList<>();
         Matcher declared = PACKAGE.matcher(source);
         String packageName = declared.find() ? declared.group(1) : "";
         Matcher test = TEST.matcher(source);
-        while (test.find()) {
+        boolean isClassOff = CLASS_IS_OFF.matcher(source).find();
+        while (!isClassOff && test.find()) {
             Matcher name = NAME.matcher(source);
             if (!name.find(test.end())) {
                 continue;
             }
-            boolean isOff = source.substring(test.start(), name.end()).contains("@Disabled");
-            if (!isOff) {
+            String annotated = source.substring(Math.max(0, source.lastIndexOf("\n\n", test.start())), name.end());
+            if (!OFF.matcher(annotated).find()) {
                 String javadoc = javadocAtTheEndOf(source.substring(0, test.start()));
                 found.add(new TestMethod(packageName, className, name.group(1), javadoc));
             }

@@ -492,7 +492,7 @@ class RaftFaultsTest {
         for (int group = 1; group <= cluster.options().groups(); group++) {
             for (SimNode node : cluster.nodes()) {
                 boolean asked = nodeId == 0 || node.nodeId() == nodeId;
-                led += asked && node.up() && node.status(group).role() == RaftStatus.Role.LEADER ? 1 : 0;
+                led += asked && node.up() && node.replicas().leaderId(group) == node.nodeId() ? 1 : 0;
             }
         }
         return led;

@@ -21,8 +21,8 @@ class SimulatorSeedsTest {
     private static final int NODES = 5;
     private static final int THREADS = 2;
 
-    /** The first of them find every planted bug of {@code mutants.txt}; not all are {@linkplain #isWorthItsTime run}. */
-    private static final int SEEDS = 500;
+    /** Those of long rounds find every planted bug of {@code mutants.txt}; not all are {@linkplain #isWorthItsTime run}. */
+    private static final int SEEDS = System.getProperty("kvctl.rounds") == null ? 150 : 500;
 
     @Tag("slow")
     @Test

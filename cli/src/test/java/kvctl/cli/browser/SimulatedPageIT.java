@@ -1,5 +1,6 @@
 package kvctl.cli.browser;
 
+import static kvctl.Rounds.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -51,8 +52,8 @@ final class SimulatedPageIT {
     }
 
     @Test
-    void twentySeedsAreTheSameRunsAsInJava() {
-        for (int seed = 1; seed <= 20; seed++) {
+    void seedsAreTheSameRunsAsInJava() {
+        for (int seed = 1; seed <= (LONG ? 20 : 4); seed++) {
             int nodes = seed % 2 == 0 ? 5 : 3;
             assertThat(page.ask("import('server.js').then(it => it.ready).then(core => core.hashOfSeed(%d, %d))"
                             .formatted(seed, nodes)))

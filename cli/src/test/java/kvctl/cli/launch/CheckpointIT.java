@@ -23,6 +23,7 @@ import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.view.Survey;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -80,6 +81,7 @@ final class CheckpointIT {
         return kvctl.run("get", key).succeeds().out();
     }
 
+    @Tag("long")
     @Test
     void whoLedWhoWasCutOffAndWhoWasDownAreAsThenAndWhatWasAcknowledgedIsThere() throws Exception {
         up("n1: , n2: , n3: , n4: , n5: ", "g1: [n1, n2, n3, n4, n5]");

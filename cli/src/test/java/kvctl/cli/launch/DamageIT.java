@@ -13,6 +13,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -65,6 +66,7 @@ final class DamageIT {
         return command.group(1);
     }
 
+    @Tag("long")
     @Test
     void D19_filesOfTheClusterComeBackByThemselvesAndMostDisksAsTold() throws Exception {
         kvctl = new Kvctl(home);

@@ -1,6 +1,7 @@
 package kvctl.cli.launch;
 
 import static kvctl.Rounds.FULL;
+import static kvctl.Rounds.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -12,6 +13,7 @@ import java.util.regex.Pattern;
 import kvctl.ClassBudget;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -41,13 +43,16 @@ final class ExamplesIT {
     @Test
     void theWordCountIsRightAndTheTourEndsWell() throws Exception {
         kvctl.up("-f", movedTopology("three-nodes.yaml"));
-        kvctl.run("-f", EXAMPLES.resolve("wordcount.kv").toString()).succeeds();
-        assertThat(kvctl.run("get", "word:cruel").succeeds().out()).isEqualTo("I");
+        if (LONG) { // It has 3,800 lines.
+            kvctl.run("-f", EXAMPLES.resolve("wordcount.kv").toString()).succeeds();
+            assertThat(kvctl.run("get", "word:cruel").succeeds().out()).isEqualTo("I");
+        }
         Kvctl.Ran tour = kvctl.run("-f", EXAMPLES.resolve("tour.kv").toString()).succeeds();
         assertThat(tour.out()).contains("hello, world", "INDIA GATE", "That was the tour.");
     }
 
     /** Three groups of three: the second and third join under load, then the first leaves and its nodes stop. */
+    @Tag("long")
     @Test
     void scalingOutLosesNoKeyAndFailsNoRequest() throws Exception {
         kvctl.up("-f", movedTopology("nine-nodes.yaml"));

@@ -12,12 +12,14 @@ import java.util.stream.IntStream;
 import kvctl.client.KvClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Clients by HTTP and RESP count while nodes end and shards move; then what they counted is compared with what is there. */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
+@Tag("long")
 final class GuestsIT {
     private static final int NODES = 3;
 

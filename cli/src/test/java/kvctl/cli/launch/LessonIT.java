@@ -1,6 +1,6 @@
 package kvctl.cli.launch;
 
-import static kvctl.Rounds.FULL;
+import static kvctl.Rounds.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -20,6 +20,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -115,25 +116,21 @@ final class LessonIT {
                 .toList();
     }
 
-    /**
-     * The lecture below has every lesson. Here they are those that deal out their parts by the size of the group or choose among
-     * groups, and with full rounds all but 'behind', which takes longest and depends on neither.
-     */
+    /** Those that {@code PlaybackTest} gives on virtual time, and the one of the tests above, run here in long rounds only. */
     @Test
     void eachGoesAsItSaysOnThreeNodesInTwoGroups() throws Exception {
         kvctl.run("join", "g2", "n1", "n2", "n3", "--wait").succeeds();
-        for (String lesson : FULL ? lessons() : List.of("minority", "split-vote", "move")) {
-            if (!lesson.equals("behind")) {
-                assertThat(kvctl.run("lesson", lesson, "--auto").succeeds().out())
-                        .doesNotContainPattern(UNNAMED)
-                        .contains("\nThe answer is ");
-            }
+        for (String lesson : LONG ? lessons() : List.of("two-nodes", "behind", "move", "lock")) {
+            assertThat(kvctl.run("lesson", lesson, "--auto").succeeds().out())
+                    .doesNotContainPattern(UNNAMED)
+                    .contains("\nThe answer is ");
         }
         kvctl.run("leave", "g2", "--wait").succeeds();
         assertThat(kvctl.run("keys").succeeds().out().lines()).allMatch(key -> key.startsWith("check:"));
         assertThat(kvctl.run("faults", "--no-header").succeeds().out()).isEmpty();
     }
 
+    @Tag("long")
     @Test
     void theLectureGoesThroughOnFiveNodesInSlowMotionWithAFaultAndAPausedNodeLeftOver(@TempDir Path temp)
             throws Exception {

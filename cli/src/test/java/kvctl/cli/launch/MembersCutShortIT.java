@@ -13,6 +13,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Recorded;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -57,6 +58,7 @@ final class MembersCutShortIT {
         return kvctl.inside("elsewhere", List.of(), environment).run(words);
     }
 
+    @Tag("long")
     @Test
     void aNodeThatComesWhileAnotherGoesStaysAndWhoIsWaitedForIsNamed() throws Exception {
         kvctl = new Kvctl(home);

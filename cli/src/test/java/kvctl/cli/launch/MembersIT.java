@@ -18,6 +18,7 @@ import kvctl.ClassBudget;
 import kvctl.client.KvClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -41,6 +42,7 @@ final class MembersIT {
         kvctl.cleanUp();
     }
 
+    @Tag("long")
     @Test
     void M5_D11_noneOfTheFirstNodesIsLeftAndNoWriteIsLostOrRefused() throws Exception {
         kvctl.up();

@@ -28,7 +28,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The live picture of a real cluster: the page in a browser, and the logs in the terminal. */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
-@Tag("alone")
 final class PictureIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
     private static final String LEADER = "document.querySelector('.figure.leads text.in')?.textContent";
@@ -51,6 +50,7 @@ final class PictureIT {
         kvctl.cleanUp();
     }
 
+    @Tag("alone")
     @Test
     void thePageBreaksAndMendsByClicksGivesALessonAndIsSharedAndSaved() throws Exception {
         assumeTrue(LivePage.browser() != null, "no browser is installed (Debian: apt-get install chromium)");
@@ -184,6 +184,7 @@ final class PictureIT {
     }
 
     /** A leader knows how far the others are; each other one has a page of its own, which a click opens. */
+    @Tag("alone")
     @Test
     void aNodesOwnPageShowsWhatItSees() throws Exception {
         assumeTrue(LivePage.browser() != null, "no browser is installed (Debian: apt-get install chromium)");
@@ -229,6 +230,7 @@ final class PictureIT {
 
     /** Whenever the page says the same before and after {@code status} is asked, that says it too. */
     @Tag("full")
+    @Tag("alone")
     @Test
     void thePageAgreesWithStatusWhileNodesAreKilledPausedAndCutOff() throws Exception {
         assumeTrue(LivePage.browser() != null, "no browser is installed (Debian: apt-get install chromium)");

@@ -26,11 +26,11 @@ import org.junit.jupiter.params.provider.MethodSource;
  * processes of such a build, under that load and those faults, must be judged not linearizable within {@value #ROUNDS}
  * rounds.
  *
- * <p>That takes luck, and so minutes where machines are busy: an ordinary build has one of them, a stale read, and brings about
+ * <p>That takes luck, and so minutes where machines are busy: long rounds have one of them, a stale read, and bring about
  * what it takes. With {@code -Dkvctl.rounds=full} all are tried, and the same commands find nothing in the product as it is.
  * {@link CheckIT} sees that in every build. {@code -Dkvctl.mutant=TEXT} takes those with that text in id or name.
  */
-@Tag("slow")
+@Tag("long")
 final class PlantedViolationsIT {
     private static final String ONLY = System.getProperty("kvctl.mutant", "");
     private static final Path ROOT = Path.of("..");

@@ -1,6 +1,6 @@
 package kvctl.cli.launch;
 
-import static kvctl.Rounds.FULL;
+import static kvctl.Rounds.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
@@ -72,7 +72,7 @@ final class ProgramExamplesIT {
                         .fails(2)
                         .err())
                 .contains("not an address");
-        assertThat(check(FULL ? "60s" : "16s", "kill,pause,partition,drop", "4s", 1)
+        assertThat(check(LONG ? "60s" : "16s", "kill,pause,partition,drop", "4s", 1)
                         .succeeds()
                         .out())
                 .contains("\nok\t");

@@ -2,6 +2,7 @@ package kvctl.cli.launch;
 
 import static java.util.Map.entry;
 import static kvctl.Rounds.FULL;
+import static kvctl.Rounds.LONG;
 import static kvctl.cli.Shipped.COMMAND;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -27,8 +28,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Pastes what the pages show, as somebody does whose home is empty, into bash and zsh on a terminal, and into the prompt. With
- * {@code -Dkvctl.rounds=full} each of the three runs all pages. That takes long, so in other builds each block runs in one of the
- * shells, by turns, and is read by the other one and by the prompt.
+ * {@code -Dkvctl.rounds=full} each of the three runs all pages. That takes long, so in long rounds each block runs in one of the
+ * shells, by turns, and in other builds those of the first page do. Both shells and the prompt always read all of them.
  */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 @ClassBudget.Costs(seconds = 100, because = "each command of the pages starts a Java machine of its own")
@@ -117,7 +118,7 @@ final class ReadmeIT {
                 shells.add(new TypedShell(name, folder, setting()));
             }
             int next = 0;
-            for (Manual page : typed()) {
+            for (Manual page : LONG ? typed() : typed().subList(0, 1)) {
                 if (FULL) {
                     for (TypedShell shell : shells) {
                         begin(page);

@@ -52,7 +52,7 @@ class MutantsTest {
         }
     }
 
-    @Tag("slow")
+    @Tag("long")
     @TestFactory
     Stream<DynamicTest> everyPlantedBugIsFound() throws IOException {
         String only = System.getProperty("kvctl.mutant", "");
