@@ -13,7 +13,7 @@
   <artifactId>checks</artifactId>
   <packaging>pom</packaging>
   <name>kvctl checks</name>
-  <description>Judges the sources of all modules in one pass, while the tests of the first ones wait for their clusters.</description>
+  <description>Judges the sources of all modules in one pass, beside the build of the others.</description>
 
   <properties>
     <spotless.skip>false</spotless.skip>
@@ -196,4 +196,25 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <!-- install.sh gives -Dwhole. This module then begins together with cli, whose compilers and unit tests leave a processor
+           idle. Without it, `mvn verify -pl .checks.xml` needs no other module. -->
+      <id>beside-cli</id>
+      <activation>
+        <property>
+          <name>whole</name>
+        </property>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>kvctl</groupId>
+          <artifactId>node</artifactId>
+          <version>${project.version}</version>
+          <type>pom</type>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

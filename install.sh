@@ -175,7 +175,7 @@ if [ -n "$missing" ]; then
 fi
 
 if [ $mode = test ]; then
-  exec mvn -B verify $rounds
+  exec mvn -B verify -Dwhole $rounds
 fi
 
 built=cli/target/kvctl

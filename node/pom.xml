@@ -72,13 +72,13 @@
   <build>
     <plugins>
       <plugin>
-        <!-- Real nodes wait for elections and timeouts, simulated ones for a processor: four at once. -->
+        <!-- Real nodes wait for elections and timeouts, simulated ones for a processor: five at once. -->
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
-          <forkCount>4</forkCount>
+          <forkCount>5</forkCount>
           <!-- Every buffer is watched, but its uses are not noted: that took a quarter of a node's processor. -->
           <argLine>${test.jvm} -Dio.netty.leakDetection.targetRecords=0</argLine>
-          <!-- Those that wait come first this way, while the linters work. -->
+          <!-- Those that wait come first this way, so no processor is idle at the end. -->
           <runOrder>alphabetical</runOrder>
         </configuration>
       </plugin>

@@ -13,8 +13,18 @@
   <name>kvctl raft</name>
   <description>Raft as a pure state machine, and the simulator that tests it. Depends on the JDK only.</description>
 
-  <properties>
-    <!-- Hundreds of seeds are worth both compilers. -->
-    <test.compiler>-XX:+TieredCompilation</test.compiler>
-  </properties>
+  <profiles>
+    <profile>
+      <!-- Thousands of seeds are worth both compilers; for the usual ones the second doubles the processor time. -->
+      <id>many-seeds</id>
+      <activation>
+        <property>
+          <name>kvctl.seeds</name>
+        </property>
+      </activation>
+      <properties>
+        <test.compiler>-XX:+TieredCompilation</test.compiler>
+      </properties>
+    </profile>
+  </profiles>
 </project>

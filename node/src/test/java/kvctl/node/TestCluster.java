@@ -102,10 +102,10 @@ final class TestCluster implements AutoCloseable {
      * could be given its port, and connect to itself. Test processes side by side have ranges of their own.
      */
     static List<Integer> freePorts(int count) throws IOException {
-        int range = 10_000 + (Integer.getInteger("kvctl.fork", 1) - 1) % 4 * 5_500;
+        int range = 10_000 + (Integer.getInteger("kvctl.fork", 1) - 1) % 5 * 4_400;
         List<Integer> ports = new ArrayList<>();
         while (ports.size() < count) {
-            int port = ThreadLocalRandom.current().nextInt(range, range + 5_500);
+            int port = ThreadLocalRandom.current().nextInt(range, range + 4_400);
             try (ServerSocket socket = new ServerSocket(port, 1, InetAddress.getByName("127.0.0.1"))) {
                 if (!ports.contains(socket.getLocalPort())) {
                     ports.add(port);
