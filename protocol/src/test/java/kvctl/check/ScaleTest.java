@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A minute of 2,000 operations a second on 200 keys, some three at a time on each; one core, the times are printed. */
-@Tag("slow")
+@Tag("long")
 class ScaleTest {
     private static final int KEYS = 200;
     private static final int PER_KEY = 600;

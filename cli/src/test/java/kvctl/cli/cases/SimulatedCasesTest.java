@@ -14,6 +14,7 @@ import kvctl.node.mutants.Sources;
 import kvctl.node.mutants.World;
 import kvctl.sim.SeedRange;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -44,6 +45,7 @@ final class SimulatedCasesTest {
     }
 
     /** Bugs of mutants.txt, and a case that breaks on them. */
+    @Tag("long")
     @ParameterizedTest
     @CsvSource({
         "entries that a minority has are committed, raft/FollowerFailure",

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
@@ -102,6 +103,7 @@ final class BackupIT {
 
     /** A row that is sound by itself and not the one that the others have; then one that is not sound. */
     @Order(1)
+    @Tag("long")
     @Test
     void aReplicaThatDiffersIsNamedAndRepairedFromTheOthers() throws Exception {
         change("n3", "k:7", true);

@@ -163,6 +163,7 @@ final class CheckpointIT {
                                 .containsPattern("(?m)\\t%s\\t%s\\tleads\\t".formatted(node, group)));
     }
 
+    @Tag("long")
     @Test
     void nodesAndShardsAreThoseOfThenAndClientsFindThem() throws Exception {
         up("n1: , n2: , n3: ", "g1: [n1, n2, n3], g2: [n1, n2, n3]");

@@ -22,6 +22,7 @@ import kvctl.cluster.process.Fleet;
 import kvctl.cluster.process.Leftover;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -95,6 +96,7 @@ final class ClusterIT {
                 .startsWith("No cluster 'demo' is running here.\nhint: kvctl cluster up");
     }
 
+    @Tag("long")
     @Test
     void aClusterInMemoryOutlivesItsNodesOneByOneAndBeginsAnewWhenAllWereDown() throws Exception {
         Path file = temp.resolve("memory.yaml");

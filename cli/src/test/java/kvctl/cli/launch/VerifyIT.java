@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -117,6 +118,7 @@ final class VerifyIT {
         assertThat(seen()).isEqualTo(before);
     }
 
+    @Tag("long")
     @Test
     void whoReadsNoFurtherLeavesNothingBrokenEither(@TempDir Path temp) throws Exception {
         Path script = temp.resolve("head.sh");

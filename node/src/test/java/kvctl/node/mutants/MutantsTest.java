@@ -111,6 +111,7 @@ class MutantsTest {
     }
 
     /** So that "found" is no artefact of compiling or loading: the first seeds pass with everything loaded anew. */
+    @Tag("long")
     @Test
     void nothingIsFoundWhereNothingIsPlanted() throws Exception {
         String file = "raft/src/main/java/kvctl/raft/Raft.java";
