@@ -40,6 +40,8 @@
 
     <!-- JUnit tags that are left out; see the profiles. -->
     <excludedTags>full,long</excludedTags>
+    <!-- Of the tests tagged "alone", only those of full rounds measure so finely that a second one would disturb. -->
+    <alone.forks>2</alone.forks>
     <!-- One place for what every test process gets. Xodus hides a lost fsync when an interrupted channel cannot be
          reopened by reflection, hence the opening; the shipped jar has the same in its manifest. Processes that run side by
          side have ports and folders by the number of their fork, which Maven knows in a line like this only: as a property
@@ -341,6 +343,7 @@
       </activation>
       <properties>
         <excludedTags/>
+        <alone.forks>1</alone.forks>
       </properties>
     </profile>
   </profiles>

@@ -206,6 +206,7 @@
             <configuration>
               <target>
                 <exec executable="${java.home}/bin/java" dir="${project.basedir}" failonerror="true">
+                  <arg value="-XX:TieredStopAtLevel=1"/>
                   <arg file="${project.basedir}/src/main/browser/OneFile.java"/>
                   <arg file="${project.build.directory}/browser/core.js"/>
                   <arg file="${project.build.directory}/raft.html"/>
@@ -247,6 +248,7 @@
             <configuration>
               <target>
                 <exec executable="${java.home}/bin/java" failonerror="true">
+                  <arg value="-XX:TieredStopAtLevel=1"/>
                   <arg file="${project.basedir}/src/main/launcher/Join.java"/>
                   <arg file="${project.basedir}/src/main/launcher/kvctl.sh"/>
                   <arg file="${project.build.directory}/kvctl.jar"/>
@@ -282,8 +284,8 @@
             </goals>
             <configuration>
               <forkCount>4</forkCount>
-              <!-- The longest come first this way. -->
-              <runOrder>reversealphabetical</runOrder>
+              <!-- The tests of pages come first this way: they need no archives, which others wait for. -->
+              <runOrder>alphabetical</runOrder>
               <excludedGroups>alone,${excludedTags}</excludedGroups>
             </configuration>
           </execution>
@@ -295,6 +297,7 @@
             </goals>
             <configuration>
               <groups>alone</groups>
+              <forkCount>${alone.forks}</forkCount>
             </configuration>
           </execution>
           <execution>
