@@ -26,6 +26,7 @@ import kvctl.protocol.Response;
 import kvctl.storage.StorageException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -211,6 +212,7 @@ class DamagedFilesTest {
                 && e.getMessage().matches(".*'kvctl (cluster repair|node replace) n3'.*"); // A dot is no line feed.
     }
 
+    @Tag("long")
     @Test
     void D5_D11_aDamagedNodeIsMendedAsItSaysWhileTheOthersGoOn() throws Exception {
         Path env = data.resolve("env");

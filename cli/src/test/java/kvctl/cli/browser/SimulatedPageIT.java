@@ -12,6 +12,7 @@ import kvctl.sim.SeedRun;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -92,6 +93,7 @@ final class SimulatedPageIT {
         page.until(STATE, "g1 is available · survives 1 more failure");
     }
 
+    @Tag("long")
     @Test
     void aLessonShowsAnOverwrittenLog() {
         page.click("document.getElementById('faster')");

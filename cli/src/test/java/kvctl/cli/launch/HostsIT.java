@@ -114,6 +114,7 @@ final class HostsIT {
         }
     }
 
+    @Tag("long")
     @Test
     void aLeaderWhoseCableIsPulledIsFollowedByAnotherAndServesNothing() throws Exception {
         startAll();

@@ -14,6 +14,7 @@ import kvctl.text.ExitCode;
 import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -43,6 +44,7 @@ final class PortedProgramsIT {
         kvctl.cleanUp();
     }
 
+    @Tag("long")
     @Test
     void checkFindsTheWriteThatTheFailOverOfRedisLoses() throws Exception {
         String example = Files.readString(EXAMPLES.resolve("redis.yaml")).replace("7921", "" + kvctl.basePort());

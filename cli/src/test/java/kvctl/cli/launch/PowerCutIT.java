@@ -29,9 +29,9 @@ import org.junit.jupiter.api.io.TempDir;
  * stop where it stands: what was not on the disk is gone. Then every node starts, none has forgotten anything, and
  * every acknowledged write is there.
  *
- * <p>Needs root, for the file system. One cut by default, ten with longer loads by {@code -Dkvctl.rounds=full}.
+ * <p>Needs root, for the file system. One cut in long rounds, ten with longer loads by {@code -Dkvctl.rounds=full}.
  */
-@Tag("slow")
+@Tag("long")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class PowerCutIT {
     private static final int ROUNDS = FULL ? 10 : 1;

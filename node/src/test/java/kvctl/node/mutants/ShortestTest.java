@@ -9,6 +9,7 @@ import java.util.function.LongFunction;
 import kvctl.node.sim.ClusterRun;
 import kvctl.node.sim.ClusterSize;
 import kvctl.node.sim.Coverage;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The schedule of a seed that breaks because of a planted bug is shortened to what that bug needs. */
@@ -17,6 +18,7 @@ class ShortestTest {
     private static final int SEEDS = 40;
 
     /** A commit that is not synced is lost with its process, and not otherwise. */
+    @Tag("long")
     @Test
     void whatIsLeftIsWhatTheBugNeeds() throws Exception {
         Mutant mutant = Mutant.all().stream()
