@@ -15,6 +15,9 @@ import java.util.Map;
  * @param isUntold its nodes run a program that says nothing of roles, so nobody knows what it can decide
  */
 public record Majority(int leaderId, int together, int members, int needed, boolean isUntold) {
+    /** The size of the smallest group that can lose a node. */
+    public static final int FEWEST_THAT_SPARE_ONE = 3;
+
     /**
      * @param voices of its replicas that answer, by node id
      * @param faults rules that are in force

@@ -20,6 +20,7 @@ import kvctl.cluster.local.StageDir;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
+import kvctl.protocol.Majority;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -31,8 +32,6 @@ import kvctl.text.UserException;
 record Edited(ClusterDir dir, Path file, Topology wanted, List<List<String>> commands) {
     /** A node that is busy is heard all the same: the commands follow from what it says. */
     private static final int ASK_MS = 2_000;
-
-    private static final int SAFE = 3;
 
     /** A node that goes has the replicas of all others spread anew, which may not be as the file has them. */
     private static final int ROUNDS = 3;
@@ -129,7 +128,8 @@ record Edited(ClusterDir dir, Path file, Topology wanted, List<List<String>> com
         for (String node : there) {
             if (!wantedNodes.contains(node)) {
                 commands.add(words(
-                        List.of("node", "remove", node), wantedNodes.size() < SAFE ? List.of("--yes") : List.of()));
+                        List.of("node", "remove", node),
+                        wantedNodes.size() < Majority.FEWEST_THAT_SPARE_ONE ? List.of("--yes") : List.of()));
             }
         }
         return commands;
@@ -158,7 +158,8 @@ record Edited(ClusterDir dir, Path file, Topology wanted, List<List<String>> com
             commands.add(words(List.of("replica", "add", group), come, List.of("--wait")));
         }
         if (!go.isEmpty()) {
-            List<String> yes = after.size() < SAFE ? List.of("--yes", "--wait") : List.of("--wait");
+            List<String> yes =
+                    after.size() < Majority.FEWEST_THAT_SPARE_ONE ? List.of("--yes", "--wait") : List.of("--wait");
             commands.add(words(List.of("replica", "remove", group), go, yes));
         }
     }

@@ -10,6 +10,7 @@ import kvctl.cli.print.Rows;
 import kvctl.cli.shell.Shell;
 import kvctl.cli.words.Words;
 import kvctl.protocol.Change;
+import kvctl.protocol.Majority;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -30,7 +31,6 @@ import picocli.CommandLine.Parameters;
             "    kvctl node remove n1"
         })
 final class NodeRemoveCommand implements Callable<Integer> {
-    private static final int SAFE = 3;
 
     private final Shell shell;
 
@@ -85,7 +85,7 @@ final class NodeRemoveCommand implements Callable<Integer> {
         if (left == 0) {
             throw new UserException(ExitCode.UNSAFE, "'" + name + "' is the last node.", "kvctl cluster down");
         }
-        if (!yes && left < SAFE) {
+        if (!yes && left < Majority.FEWEST_THAT_SPARE_ONE) {
             throw new UserException(
                     ExitCode.UNSAFE,
                     "Only " + Words.count(left, "node") + " would remain: the loss of one more would stop groups.",

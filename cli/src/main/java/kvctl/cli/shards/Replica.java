@@ -7,6 +7,7 @@ import kvctl.cli.options.NodeSelector;
 import kvctl.cli.shell.Shell;
 import kvctl.cli.words.Words;
 import kvctl.protocol.Change;
+import kvctl.protocol.Majority;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -115,7 +116,6 @@ public final class Replica {
             description = "%nThe data there is deleted as soon as the group works without it.",
             footer = {"  Remove the replica on n1:", "    kvctl replica remove g1 n1"})
     static final class Remove extends Placing {
-        private static final int SAFE = 3;
 
         @Parameters(
                 index = "1..*",
@@ -147,7 +147,10 @@ public final class Replica {
             }
             if (!yes
                     && !isPlan()
-                    && next.size() < Math.min(SAFE, group.nodeIds().size())) {
+                    && next.size()
+                            < Math.min(
+                                    Majority.FEWEST_THAT_SPARE_ONE,
+                                    group.nodeIds().size())) {
                 throw new UserException(
                         ExitCode.UNSAFE,
                         group.name() + " would be left with " + Words.count(next.size(), "replica")
