@@ -40,7 +40,7 @@
 
     <!-- JUnit tags that are left out; see the profiles. -->
     <excludedTags>full,long</excludedTags>
-    <!-- Of the tests tagged "alone", only those of full rounds measure so finely that a second one would disturb. -->
+    <!-- The tests tagged "alone" get a processor each; those of full rounds measure, and get the machine. -->
     <alone.forks>2</alone.forks>
     <!-- One place for what every test process gets. Xodus hides a lost fsync when an interrupted channel cannot be
          reopened by reflection, hence the opening; the shipped jar has the same in its manifest. Processes that run side by

@@ -298,6 +298,8 @@
             <configuration>
               <groups>alone</groups>
               <forkCount>${alone.forks}</forkCount>
+              <!-- A class may have tests in both executions. -->
+              <reportNameSuffix>alone</reportNameSuffix>
             </configuration>
           </execution>
           <execution>

@@ -12,7 +12,6 @@ import kvctl.cluster.local.Recorded;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -75,7 +74,6 @@ final class BootIT {
                 .doesNotContain("starts the others without it");
     }
 
-    @Tag("long")
     @Test
     void aClusterInMemoryBeginsAnewWithTheNodesThatItHas() throws Exception {
         Path file = topology("nodes: { n1: , n2: , n3: }\ngroups: { g1: [n1, n2, n3] }\nstorage: memory");

@@ -61,7 +61,7 @@ final class ReadmeIT {
             "kvctl lesson minority", "LessonIT",
             "kvctl demo", "ConsistencyIT",
             "kvctl bench", "BenchIT",
-            "kvctl cluster restart", "GuestsIT",
+            "kvctl cluster restart", "RollingRestartIT",
             "kvctl checkpoint restore", "CheckpointIT");
 
     /** Programs of others, which not every machine has. */

@@ -59,6 +59,15 @@ final class ReleasedOptionsIT {
     }
 
     @Test
+    void aCheckBesideOtherCommandsReadsFromEveryNode() throws Exception {
+        String start = "check start --from each --ops-per-s 200 --min-ops 1";
+        assertThat(kvctl.run("-e", start, "-e", "sleep 3s", "-e", "check stop")
+                        .succeeds()
+                        .out())
+                .contains("\nok\t");
+    }
+
+    @Test
     void aNodeIsWaitedForWhenItIsAddedAndRestarted() throws Exception {
         out("node add n4 --empty --wait 120s");
         assertThat(out("restart n4 --wait 120s")).contains("n4\t");
