@@ -284,8 +284,8 @@
             </goals>
             <configuration>
               <forkCount>4</forkCount>
-              <!-- The tests of pages come first this way: they need no archives, which others wait for. -->
-              <runOrder>alphabetical</runOrder>
+              <!-- Those that wait most come first this way. -->
+              <runOrder>reversealphabetical</runOrder>
               <excludedGroups>alone,${excludedTags}</excludedGroups>
             </configuration>
           </execution>

@@ -201,6 +201,8 @@ final class Kvctl {
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-XX:TieredStopAtLevel=1",
                 "-XX:CompileThresholdScaling=5", // As the launcher script has it.
+                "-XX:+UnlockDiagnosticVMOptions",
+                "-XX:ArchiveRelocationMode=0", // That, too.
                 "-XX:+UseSerialGC",
                 "-XX:-UsePerfData"));
         Path archive = new StartArchive(Map.of("XDG_CACHE_HOME", cache.toString()), jar).command();

@@ -87,7 +87,10 @@ final class SecurityIT {
         assertThat(made.out()).contains("ca\t", "n3\t", "client\t", "admin.token\t", "data.token\t");
         assertThat(made.err()).contains("tls: certs", "tokens: certs");
         Files.writeString(topology, nodes + "tls: certs\ntokens: certs\n");
-        kvctl.up("-f", topology.toString());
+        kvctl.up(
+                "-f",
+                topology.toString(),
+                "--jvm-arg=-XX:TieredStopAtLevel=1"); // Nodes with TLS would have both compilers.
         kvctl.run("put", "k", "v").succeeds();
         String end = Tls.Ends.day(Tls.ends(temp.resolve("certs"), "n1").certificateMs());
         await().atMost(Duration.ofMinutes(1))
