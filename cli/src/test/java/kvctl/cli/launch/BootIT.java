@@ -12,6 +12,7 @@ import kvctl.cluster.local.Recorded;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -37,6 +38,7 @@ final class BootIT {
                 home.resolve("t.yaml"), "cluster: demo\nbase_port: " + kvctl.basePort() + "\n" + rest + "\n");
     }
 
+    @Tag("long")
     @Test
     void aNodeThatIsCutOffIsStartedAndAClusterWithALostGroupServesTheOthers() throws Exception {
         Path file = topology("nodes: { a: , b: , c: , d: }\ncontroller: [c]\ngroups: { g1: [a, b], g2: [c, d] }");

@@ -257,6 +257,7 @@ final class ClusterIT {
         assertThat(states()).containsOnly(State.STOPPED);
     }
 
+    @Tag("long")
     @Test
     void aNodeThatDiesIsAnEventAndTheRestServes() throws Exception {
         Kvctl.Running launcher = foreground();

@@ -116,11 +116,11 @@ final class LessonIT {
                 .toList();
     }
 
-    /** Those that {@code PlaybackTest} gives on virtual time, and the one of the tests above, run here in long rounds only. */
+    /** Those that {@code PlaybackTest} gives on virtual time, the one of the tests above, and 'behind' with its 13,000 writes run here in long rounds only. */
     @Test
     void eachGoesAsItSaysOnThreeNodesInTwoGroups() throws Exception {
         kvctl.run("join", "g2", "n1", "n2", "n3", "--wait").succeeds();
-        for (String lesson : LONG ? lessons() : List.of("two-nodes", "behind", "move", "lock")) {
+        for (String lesson : LONG ? lessons() : List.of("two-nodes", "move", "lock")) {
             assertThat(kvctl.run("lesson", lesson, "--auto").succeeds().out())
                     .doesNotContainPattern(UNNAMED)
                     .contains("\nThe answer is ");

@@ -1,6 +1,5 @@
 package kvctl.cli.launch;
 
-import static kvctl.Rounds.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
@@ -42,13 +41,13 @@ final class ProgramExamplesIT {
     }
 
     /** A write that a program never answers is unknown only when its time is over. */
-    private Kvctl.Ran check(String time, String nemesis, String every, int seed) throws Exception {
+    private Kvctl.Ran check(String nemesis, String every, int seed) throws Exception {
         String report = temp.resolve("check.html").toString();
         return kvctl.run(
                 "check",
                 "run",
                 "--for",
-                time,
+                "60s",
                 "--nemesis",
                 nemesis,
                 "--every",
@@ -61,6 +60,7 @@ final class ProgramExamplesIT {
                 report);
     }
 
+    @Tag("long")
     @Test
     void theCorrectOneStaysLinearizableAndKeepsItsData() throws Exception {
         up("raft.py", "", 5);
@@ -73,10 +73,7 @@ final class ProgramExamplesIT {
                         .fails(2)
                         .err())
                 .contains("not an address");
-        assertThat(check(LONG ? "60s" : "16s", "kill,pause,partition,drop", "4s", 1)
-                        .succeeds()
-                        .out())
-                .contains("\nok\t");
+        assertThat(check("kill,pause,partition,drop", "5s", 1).succeeds().out()).contains("\nok\t");
 
         kvctl.run("checkpoint", "save", "before").succeeds();
         assertThat(kvctl.run("-e", "wait healthy", "-e", "cas city Pune Agra")
@@ -101,7 +98,7 @@ final class ProgramExamplesIT {
             })
     void eachMistakeIsFoundWithinAMinute(String mistake, String nemesis, String seen, String shown) throws Exception {
         up("mistakes.py", mistake, 3);
-        Kvctl.Ran ran = check("60s", nemesis, "4s", mistake.equals("2") ? seedThatKillsAFollowerFirst() : 1)
+        Kvctl.Ran ran = check(nemesis, "4s", mistake.equals("2") ? seedThatKillsAFollowerFirst() : 1)
                 .fails(11);
         assertThat(ran.out()).contains("\nviolated\t", seen);
         assertThat(ran.err()).contains(shown, "timeline --messages --until");

@@ -50,6 +50,7 @@ final class ProgramsIT {
         kvctl.cleanUp();
     }
 
+    @Tag("long")
     @Test
     void aProgramThatDoesNotStartSaysWhyAndTheNextOneStarts() throws Exception {
         assertThat(failsToStart(CLUMSY + " buffered", "8s"))
