@@ -1,7 +1,6 @@
 package kvctl.cli.lab;
 
 import java.util.Locale;
-import kvctl.cli.cases.Demos;
 
 /** The course's suites, in the order of its labs. */
 public enum Suite {
@@ -19,7 +18,7 @@ public enum Suite {
     SHARDKV,
     /** A lock on top of the store. */
     LOCK,
-    /** No suite of the course, and not in the catalogue: {@link Demos}. */
+    /** No suite of the course, and not in the catalogue: {@code cases.Demos}. */
     DEMO;
 
     public String word() {
