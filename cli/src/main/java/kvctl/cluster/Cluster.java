@@ -1,9 +1,9 @@
 package kvctl.cluster;
 
 import java.util.Collection;
-import java.util.concurrent.CompletableFuture;
 import kvctl.client.KvClient;
 import kvctl.cluster.view.Survey;
+import kvctl.cluster.view.Time;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
 
@@ -14,7 +14,7 @@ import kvctl.text.UserException;
  * <p>Used by one thread; what {@link #later} runs, and what waits for an answer of a client, may run on another.
  * Methods that do something throw a {@link UserException} if it was not done.
  */
-public interface Cluster {
+public interface Cluster extends Time {
     /** A cluster for a program's own tests: so many nodes, and one group that has a leader. */
     static LocalCluster start(int nodes) {
         return LocalCluster.start(nodes);
@@ -34,16 +34,6 @@ public interface Cluster {
      * @param timeoutMs most time for a request
      */
     KvClient client(String place, long timeoutMs);
-
-    // --- time ---
-
-    /** A clock that only grows. */
-    long nowNs();
-
-    /** Waits until it has come to an end, whichever. @return false if it has not after {@code ms} */
-    boolean await(CompletableFuture<?> end, long ms) throws InterruptedException;
-
-    void later(long ms, Runnable task);
 
     // --- faults and processes ---
 

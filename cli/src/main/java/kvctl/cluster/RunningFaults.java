@@ -6,12 +6,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 import java.util.stream.Stream;
-import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
@@ -24,7 +20,6 @@ import kvctl.text.UserException;
 
 /** Tells running nodes to break their links, disks and clocks, and proves that cut links let nothing through. */
 public final class RunningFaults {
-    private static final long ASK_MS = 10_000;
 
     /** A probe that has not come by then does not come: on this machine it takes a millisecond. */
     private static final long PROBE_MS = 250;
@@ -75,34 +70,8 @@ public final class RunningFaults {
         this.pause = pause;
     }
 
-    static RunningFaults by(KvClient client, ShardMap map) {
-        Asker asker = questions -> {
-            List<CompletableFuture<Answer>> asked = new ArrayList<>();
-            for (Question question : questions) {
-                asked.add(client.faultsAsync(id(map, question.node()), question.request(), ASK_MS)
-                        .handle((response, error) ->
-                                new Answer(question.node(), response, error == null ? null : KvClient.failure(error))));
-            }
-            return asked.stream().map(CompletableFuture::join).toList();
-        };
-        return new RunningFaults(map, asker, RunningFaults::sleep);
-    }
-
-    private static void sleep(long ms) {
-        CompletableFuture.runAsync(() -> {}, CompletableFuture.delayedExecutor(ms, TimeUnit.MILLISECONDS))
-                .join();
-    }
-
     int id(String node) {
-        return id(map, node);
-    }
-
-    private static int id(ShardMap map, String name) {
-        return map.nodes().stream()
-                .filter(node -> node.name().equals(name))
-                .findFirst()
-                .orElseThrow()
-                .nodeId();
+        return map.nodeId(node);
     }
 
     /** The nodes that have a part in a rule. */
@@ -190,8 +159,13 @@ public final class RunningFaults {
                 .toList();
     }
 
-    /** Sends a message over each link that is cut. @param silent nodes that can't be asked for it */
-    public Proof prove(FaultSpec fault, Set<String> silent) {
+    /**
+     * Sends a message over each link that is cut.
+     *
+     * @param silent nodes that can't be asked for it
+     * @param nowNs numbers the messages, so that those of other proofs are not taken for them
+     */
+    public Proof prove(FaultSpec fault, Set<String> silent, long nowNs) {
         List<Fault.Cut> cuts = fault.rules().stream()
                 .filter(rule -> rule instanceof Fault.Cut)
                 .map(rule -> (Fault.Cut) rule)
@@ -200,7 +174,7 @@ public final class RunningFaults {
         if (cuts.isEmpty()) {
             return new Proof(0, 0);
         }
-        long first = ThreadLocalRandom.current().nextLong(1L << 48);
+        long first = Math.floorMod(nowNs, 1L << 48);
         List<Question> probes = new ArrayList<>();
         for (int i = 0; i < cuts.size(); i++) {
             Fault.Cut cut = cuts.get(i);

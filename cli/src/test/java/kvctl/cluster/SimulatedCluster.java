@@ -1,25 +1,21 @@
 package kvctl.cluster;
 
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import kvctl.client.KvClient;
+import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Survey;
 import kvctl.node.sim.KvCluster;
 import kvctl.node.sim.ShardSwarm;
+import kvctl.node.sim.SimServer;
 import kvctl.node.topology.Topology;
-import kvctl.protocol.Fault;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
-import kvctl.sim.LinkFaults;
 import kvctl.sim.Simulation;
 
 /**
@@ -31,15 +27,12 @@ public final class SimulatedCluster implements Cluster {
     /** Logs are cut after so many entries, by seed. */
     private static final int[] SNAPSHOT_ENTRIES = {200, 8, 50};
 
-    private static final int SNAPSHOT_BYTES = 16 << 20;
     private static final long LIMIT_MS = 120_000;
 
     private final KvCluster cluster;
     private final ShardMap map;
     private final KvCluster.Client looking;
-    private final Map<KvCluster.Client, Integer> places = new LinkedHashMap<>();
-    private final Map<Integer, List<Fault>> inForce = new TreeMap<>();
-    private int made;
+    private final ClusterFaults faults;
 
     /**
      * Starts all nodes, and waits until they have leaders.
@@ -49,11 +42,16 @@ public final class SimulatedCluster implements Cluster {
     public SimulatedCluster(long seed, int nodes, int members) {
         List<Integer> first = IntStream.rangeClosed(1, members).boxed().toList();
         int entries = SNAPSHOT_ENTRIES[(int) Math.floorMod(seed, (long) SNAPSHOT_ENTRIES.length)];
-        Topology topology = ShardSwarm.topology(
-                SHARDS, nodes, entries, SNAPSHOT_BYTES, List.of(new Topology.Group(1, "g1", first)));
+        Topology.Settings usual = Topology.Settings.DEFAULT; // Cases and scripts count on the timers of real nodes.
+        Topology.Settings settings = new Topology.Settings(
+                usual.heapBytes(), entries, usual.snapshotBytes(), usual.heartbeatMs(), usual.electionMs(), true);
+        Topology topology =
+                ShardSwarm.topology(SHARDS, nodes, settings, List.of(new Topology.Group(1, "g1", first)), false);
         cluster = new KvCluster(new Simulation(seed), topology, false);
         map = topology.shardMap();
         looking = cluster.client();
+        faults = new ClusterFaults(looking.kv(), map, this);
+        cluster.onDiskFailure(stopped -> {}); // A process stays down until somebody starts it.
         cluster.startAll();
         cluster.await("leaders", () -> cluster.leader(1) != 0 && cluster.leader(ShardMap.CONTROLLER) != 0, LIMIT_MS);
     }
@@ -61,14 +59,6 @@ public final class SimulatedCluster implements Cluster {
     @Override
     public ShardMap map() {
         return map;
-    }
-
-    private int id(String node) {
-        return map.nodes().stream()
-                .filter(each -> each.name().equals(node))
-                .findFirst()
-                .orElseThrow()
-                .nodeId();
     }
 
     @Override
@@ -89,12 +79,7 @@ public final class SimulatedCluster implements Cluster {
 
     @Override
     public KvClient client(String place, long timeoutMs) {
-        KvCluster.Client client = cluster.clientTimeout(timeoutMs).client();
-        if (place != null) {
-            places.put(client, id(place));
-            disturb(client);
-        }
-        return client.kv();
+        return cluster.clientTimeout(timeoutMs).clientAt(map.nodeId(place)).kv();
     }
 
     // --- time ---
@@ -106,6 +91,10 @@ public final class SimulatedCluster implements Cluster {
 
     @Override
     public boolean await(CompletableFuture<?> end, long ms) {
+        if (ms == Poll.FOREVER_MS) {
+            cluster.await("answer", end::isDone, LIMIT_MS);
+            return true;
+        }
         return cluster.until(end::isDone, ms);
     }
 
@@ -118,96 +107,30 @@ public final class SimulatedCluster implements Cluster {
 
     @Override
     public ActiveFault make(FaultSpec fault, long seed) {
-        int number = ++made;
-        inForce.put(number, fault.rules());
-        disturb();
-        return new ActiveFault() {
-            @Override
-            public String id() {
-                return "f" + number;
-            }
-
-            @Override
-            public void heal() {
-                inForce.remove(number);
-                disturb();
-            }
-        };
-    }
-
-    private void disturb() {
-        for (int from : cluster.nodeIds()) {
-            for (int to : cluster.nodeIds()) {
-                if (isCut(from, to)) {
-                    cluster.network().cut(from, to);
-                } else {
-                    cluster.network().heal(from, to);
-                }
-                cluster.network().faults(from, to, faults(from, to));
-            }
-        }
-        places.keySet().forEach(this::disturb);
-    }
-
-    /** What its node does not reach, it does not reach either. */
-    private void disturb(KvCluster.Client client) {
-        int place = places.get(client);
-        Set<Integer> cutFrom = cluster.nodeIds().stream()
-                .filter(other -> isCut(place, other) || isCut(other, place))
-                .collect(Collectors.toCollection(TreeSet::new));
-        boolean lossy = cluster.nodeIds().stream()
-                .anyMatch(other -> faults(place, other).loss() > 0);
-        client.disturb(cutFrom, lossy);
-    }
-
-    private List<Fault> rules(int from, int to) {
-        List<Fault> rules = new ArrayList<>();
-        for (List<Fault> each : inForce.values()) {
-            for (Fault rule : each) {
-                if (rule instanceof Fault.OfLink link && link.from() == from && link.to() == to) {
-                    rules.add(rule);
-                }
-            }
-        }
-        return rules;
-    }
-
-    private boolean isCut(int from, int to) {
-        return rules(from, to).stream().anyMatch(rule -> rule instanceof Fault.Cut);
-    }
-
-    private LinkFaults faults(int from, int to) {
-        LinkFaults sum = LinkFaults.NONE;
-        for (Fault rule : rules(from, to)) {
-            if (rule instanceof Fault.Delay delay) {
-                sum = new LinkFaults(
-                        sum.delayMinUs() + 1_000L * (delay.delayMs() - delay.jitterMs()),
-                        sum.delayMeanUs() + 1_000L * delay.jitterMs(),
-                        sum.loss(),
-                        0,
-                        0,
-                        sum.longReorder(),
-                        0);
-            } else if (rule instanceof Fault.Drop drop) {
-                double loss = (double) drop.chance() / Fault.CERTAIN;
-                sum = new LinkFaults(sum.delayMinUs(), sum.delayMeanUs(), loss, 0, 0, sum.longReorder(), 0);
-            } else if (rule instanceof Fault.Reorder reorder) {
-                sum = sum.withLongReorder((double) reorder.chance() / Fault.CERTAIN);
-            } else if (!(rule instanceof Fault.Cut)) {
-                throw new IllegalArgumentException("not simulated: " + rule);
-            }
-        }
-        return sum;
+        return faults.make(fault, seed);
     }
 
     @Override
     public void kill(Collection<String> nodes) {
-        nodes.forEach(node -> cluster.crash(id(node)));
+        nodes.forEach(node -> cluster.crash(map.nodeId(node)));
     }
 
     @Override
     public void start(Collection<String> nodes) {
-        nodes.forEach(node -> cluster.start(id(node)));
+        nodes.forEach(node -> cluster.start(map.nodeId(node)));
+    }
+
+    /** Lets nodes stand still, as SIGSTOP does. */
+    public void pause(Collection<String> nodes) {
+        servers(nodes).filter(SimServer::runs).forEach(SimServer::pause);
+    }
+
+    public void resume(Collection<String> nodes) {
+        servers(nodes).filter(SimServer::paused).forEach(SimServer::resume);
+    }
+
+    private Stream<SimServer> servers(Collection<String> nodes) {
+        return nodes.stream().map(map::nodeId).map(cluster::server);
     }
 
     // --- the end ---

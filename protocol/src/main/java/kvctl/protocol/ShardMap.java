@@ -73,6 +73,16 @@ public record ShardMap(
         return "node " + nodeId;
     }
 
+    /** The id of the node with that name; 0 if there is none. */
+    public int nodeId(String name) {
+        for (Node node : nodes) {
+            if (node.name().equals(name)) {
+                return node.nodeId();
+            }
+        }
+        return 0;
+    }
+
     /** Null: there is no such group. */
     public Group group(int groupId) {
         for (Group group : groups) {

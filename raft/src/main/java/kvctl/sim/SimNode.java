@@ -112,7 +112,7 @@ public final class SimNode extends SimProcess {
     @Override
     protected void turn() {
         try {
-            takeInputs();
+            takeInputs(nowMs());
             turn.prepare(nowMs());
             turn.save();
         } catch (SimDisk.Failure failure) {

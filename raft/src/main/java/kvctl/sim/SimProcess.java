@@ -191,8 +191,7 @@ public abstract class SimProcess {
         });
     }
 
-    protected final void takeInputs() {
-        long nowMs = nowMs();
+    protected final void takeInputs(long nowMs) {
         for (int i = 0; i < INBOX_BATCH && !inbox.isEmpty(); i++) {
             inbox.remove().accept(nowMs);
         }

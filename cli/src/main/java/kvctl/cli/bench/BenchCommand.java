@@ -4,6 +4,7 @@ import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import kvctl.cli.options.AckOption;
@@ -98,13 +99,14 @@ public final class BenchCommand implements Callable<Integer> {
                 open.add(cluster.connect().with(read.of(shell)).with(ack.of(shell)));
             }
             warmUp(plan, keys, open, stop);
-            Course course = options.report == null ? null : new Course(System.nanoTime());
+            Course course =
+                    options.report == null ? null : new Course(shell.time().nowNs());
             try (Lookout lookout = course == null ? null : new Lookout(cluster)) {
-                Load load = Load.start(plan, keys, open, System::nanoTime, course);
+                Load load = Load.start(plan, keys, open, shell.time(), course);
                 // What is due in the last moment may have to wait, too.
                 long waitMs = plan.isOpen() && plan.durationMs() > 0 ? GRACE_MS : 0;
                 run(load, plan.durationMs() + waitMs, stop, true);
-                Figures figures = load.statistics().figures(System.nanoTime());
+                Figures figures = load.statistics().figures(shell.time().nowNs());
                 NodeStatus node = node(open.get(0), cluster.map());
                 report.write(plan, figures, cluster.map(), node);
                 boolean written = course == null
@@ -126,7 +128,7 @@ public final class BenchCommand implements Callable<Integer> {
             if (shell.console().errIsTty()) {
                 shell.note("Storing " + plan.data().keys() + " keys first.");
             }
-            Load load = Load.start(plan.filling(), keys, open, System::nanoTime, null);
+            Load load = Load.start(plan.filling(), keys, open, shell.time(), null);
             run(load, 0, stop, true);
             if (load.statistics().lastFailure() != null && !stop.isAsked()) {
                 tellFailures("while storing the keys: ", load.statistics());
@@ -134,7 +136,7 @@ public final class BenchCommand implements Callable<Integer> {
             }
         }
         if (plan.warmupMs() > 0 && !stop.isAsked()) {
-            Load load = Load.start(plan.warmingUp(), keys, open, System::nanoTime, null);
+            Load load = Load.start(plan.warmingUp(), keys, open, shell.time(), null);
             run(load, plan.warmupMs(), stop, false);
             tellFailures("during warm-up: ", load.statistics());
         }
@@ -154,10 +156,12 @@ public final class BenchCommand implements Callable<Integer> {
     }
 
     /** Null: no node answers. */
-    private static NodeStatus node(KvClient client, ShardMap map) {
+    private NodeStatus node(KvClient client, ShardMap map) {
         for (ShardMap.Node node : map.nodes()) {
             try {
-                return client.await(client.statusAsync(node.nodeId(), STATUS_MS));
+                CompletableFuture<NodeStatus> asked = client.statusAsync(node.nodeId(), STATUS_MS);
+                shell.time().join(asked);
+                return client.await(asked);
             } catch (KvException e) {
                 // The next one, then.
             }
@@ -167,12 +171,12 @@ public final class BenchCommand implements Callable<Integer> {
 
     /** @param ms 0: until all requests are answered */
     private void run(Load load, long ms, Stop stop, boolean tell) throws InterruptedException {
-        long beginNs = System.nanoTime();
+        long beginNs = shell.time().nowNs();
         long seconds = 0;
         Figures before = null;
         long waitMs = ms == 0 ? STEP_MS : Math.min(ms, STEP_MS);
         while (waitMs > 0 && !stop.isAsked() && !load.await(waitMs)) {
-            long nowNs = System.nanoTime();
+            long nowNs = shell.time().nowNs();
             if (tell && nowNs - beginNs >= (seconds + 1) * SECOND_NS) {
                 Figures now = load.statistics().figures(nowNs);
                 seconds = (nowNs - beginNs) / SECOND_NS;

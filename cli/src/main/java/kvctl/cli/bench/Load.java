@@ -5,14 +5,12 @@ import java.util.Deque;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.LongSupplier;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
+import kvctl.cluster.view.Time;
 
 /**
  * Clients that send requests side by side until they are stopped or all are sent: each the next one when its last is
@@ -26,16 +24,15 @@ public final class Load {
     /** As in YCSB. */
     private static final int SCAN_ROWS_MAX = 100;
 
-    private final Executor later = CompletableFuture.delayedExecutor(BACK_OFF_MS, TimeUnit.MILLISECONDS);
     private final Plan plan;
     private final KeySpace keys;
     private final Values values;
-    private final LongSupplier nanoTime;
+    private final Time time;
     private final long beginNs;
     private final Statistics statistics;
     private final Course course;
     private final AtomicInteger running;
-    private final CountDownLatch done = new CountDownLatch(1);
+    private final CompletableFuture<Void> done = new CompletableFuture<>();
     private final AtomicReference<Throwable> bug = new AtomicReference<>();
 
     /** Clients with nothing to do, and below it what they share. */
@@ -45,12 +42,12 @@ public final class Load {
     private long requests;
     private boolean waits;
 
-    private Load(Plan plan, KeySpace keys, LongSupplier nanoTime, Course course) {
+    private Load(Plan plan, KeySpace keys, Time time, Course course) {
         this.plan = plan;
         this.keys = keys;
         this.values = new Values(plan.data().seed(), plan.data().valueBytes());
-        this.nanoTime = nanoTime;
-        this.beginNs = course == null ? nanoTime.getAsLong() : course.beginNs();
+        this.time = time;
+        this.beginNs = course == null ? time.nowNs() : course.beginNs();
         this.course = course;
         this.statistics = new Statistics(beginNs);
         this.running = new AtomicInteger(plan.clients());
@@ -63,8 +60,8 @@ public final class Load {
      * @param connections the clients take turns in choosing one
      * @param course begins now; null: nobody wants to know it
      */
-    static Load start(Plan plan, KeySpace keys, List<KvClient> connections, LongSupplier nanoTime, Course course) {
-        Load load = new Load(plan, keys, nanoTime, course);
+    static Load start(Plan plan, KeySpace keys, List<KvClient> connections, Time time, Course course) {
+        Load load = new Load(plan, keys, time, course);
         SplittableRandom random = new SplittableRandom(plan.data().seed());
         for (int i = 0; i < plan.clients(); i++) {
             load.isFree(load.new Client(connections.get(i % connections.size()), random.split()));
@@ -78,7 +75,7 @@ public final class Load {
 
     /** Sends nothing any more. What is under way is still waited for, see {@link #await}. */
     void stop() {
-        long nowNs = nanoTime.getAsLong();
+        long nowNs = time.nowNs();
         synchronized (free) {
             long due = plan.isOpen() ? (long) Math.ceil((nowNs - beginNs) / 1e9 * plan.rate()) : 0;
             statistics.end(nowNs, Math.max(0, Math.min(requests, due) - sent));
@@ -93,7 +90,7 @@ public final class Load {
      * @return false if that is not so after {@code ms}
      */
     boolean await(long ms) throws InterruptedException {
-        boolean isDone = done.await(ms, TimeUnit.MILLISECONDS);
+        boolean isDone = time.await(done, ms);
         if (bug.get() != null) {
             throw new IllegalStateException("a client broke", bug.get());
         }
@@ -117,7 +114,7 @@ public final class Load {
                 if (free.isEmpty()) {
                     return; // Who gets free comes here.
                 }
-                long nowNs = nanoTime.getAsLong();
+                long nowNs = time.nowNs();
                 dueNs = plan.isOpen() ? beginNs + (long) (sent * 1e9 / plan.rate()) : nowNs;
                 if (sent < requests && dueNs - nowNs > 0) {
                     comeAgainIn(dueNs - nowNs);
@@ -134,6 +131,7 @@ public final class Load {
         }
     }
 
+    /** A pace needs a timer finer than milliseconds, so it works on real time only. */
     private void comeAgainIn(long ns) {
         if (!waits) {
             waits = true;
@@ -149,8 +147,8 @@ public final class Load {
 
     private void end() {
         if (running.decrementAndGet() == 0) {
-            statistics.end(nanoTime.getAsLong(), 0);
-            done.countDown();
+            statistics.end(time.nowNs(), 0);
+            done.complete(null);
         }
     }
 
@@ -159,7 +157,7 @@ public final class Load {
         synchronized (free) {
             requests = sent;
         }
-        done.countDown();
+        done.complete(null);
     }
 
     /** @param inserted number of the new key that it brings; -1: none */
@@ -220,7 +218,7 @@ public final class Load {
 
         private void answered(Sent request, Answer answer, Throwable error) {
             try {
-                long nowNs = nanoTime.getAsLong();
+                long nowNs = time.nowNs();
                 if (request.inserted() >= 0) {
                     keys.inserted(request.inserted());
                 }
@@ -235,7 +233,7 @@ public final class Load {
                     isFree(this);
                 } else {
                     statistics.failed(KvClient.failure(error));
-                    later.execute(() -> isFree(this));
+                    time.later(BACK_OFF_MS, () -> isFree(this));
                 }
             } catch (RuntimeException | Error e) { // As above.
                 broken(e);

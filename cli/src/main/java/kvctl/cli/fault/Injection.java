@@ -41,10 +41,10 @@ final class Injection {
         long forMs = options.forMs();
         FaultSpec bound = bind(bind);
         String id = FaultIds.next(shell, FaultList.of(places));
-        long madeNs = System.nanoTime();
+        long madeNs = shell.time().nowNs();
         Set<String> silent = tell(id, bound, forMs);
-        RunningFaults.Proof proof = faults.prove(bound, silent);
-        boolean isOver = forMs > 0 && System.nanoTime() - madeNs >= forMs * 1_000_000;
+        RunningFaults.Proof proof = faults.prove(bound, silent, madeNs);
+        boolean isOver = forMs > 0 && shell.time().nowNs() - madeNs >= forMs * 1_000_000;
         if (proof.open() > 0 && isOver) {
             proof = new RunningFaults.Proof(0, 0); // The probes may have been sent when it had healed by itself.
         }
@@ -98,9 +98,9 @@ final class Injection {
 
     private void follow(String id, FaultSpec first, Function<Links, FaultSpec> bind, long forMs) {
         FaultSpec now = first;
-        long endNs = System.nanoTime() + forMs * 1_000_000;
+        long endNs = shell.time().nowNs() + forMs * 1_000_000;
         try {
-            while (forMs == 0 || System.nanoTime() < endNs) {
+            while (forMs == 0 || shell.time().nowNs() < endNs) {
                 shell.pause(LOOK_MS);
                 places.refresh();
                 FaultSpec next = rebound(bind, now);

@@ -254,11 +254,7 @@ public final class Lab {
     }
 
     public int id(String node) {
-        return beginning.nodes().stream()
-                .filter(each -> each.name().equals(node))
-                .findFirst()
-                .orElseThrow()
-                .nodeId();
+        return beginning.nodeId(node);
     }
 
     public String node(int id) {

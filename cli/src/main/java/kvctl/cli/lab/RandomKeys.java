@@ -42,7 +42,7 @@ public final class RandomKeys implements CaseLoad {
                 options.seed() + rounds,
                 options.thinkMs(),
                 options.prefix() + rounds++ + "-");
-        running = CheckLoad.start(recorder, connections, round, lab::later);
+        running = CheckLoad.start(recorder, connections, round, lab.cluster());
         lab.atEnd(running::stop);
     }
 

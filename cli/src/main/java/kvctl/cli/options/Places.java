@@ -38,11 +38,7 @@ public final class Places implements NodeSelector.Nodes {
 
     /** @param node name of a node of {@link #nodes} */
     public int id(String node) {
-        return map.nodes().stream()
-                .filter(each -> each.name().equals(node))
-                .findFirst()
-                .orElseThrow()
-                .nodeId();
+        return map.nodeId(node);
     }
 
     @Override

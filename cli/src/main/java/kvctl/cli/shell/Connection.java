@@ -68,7 +68,7 @@ public final class Connection implements AutoCloseable {
         this.shell = shell;
         this.asked = asked;
         this.target = target;
-        this.client = target.connect(shell.settings().requestMs(), place);
+        this.client = shell.connect(target, shell.settings().requestMs(), place);
         this.restoredMs = restoredMs();
     }
 
@@ -323,7 +323,7 @@ public final class Connection implements AutoCloseable {
     }
 
     private KvClient client() {
-        askedNs = System.nanoTime();
+        askedNs = shell.time().nowNs();
         client.setRequestTimeoutMs(shell.settings().requestMs());
         return client;
     }
@@ -334,7 +334,7 @@ public final class Connection implements AutoCloseable {
 
     private Result read(byte[] key, CompletableFuture<Result> future) {
         Result result = await(future, known -> known.owner(Shards.of(key, known.shardGroups().length)));
-        shell.answered(result, (System.nanoTime() - askedNs) / 1e6);
+        shell.answered(result, (shell.time().nowNs() - askedNs) / 1e6);
         return result;
     }
 

@@ -4,8 +4,6 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import kvctl.cli.print.Column;
@@ -14,9 +12,12 @@ import kvctl.cli.print.Format;
 import kvctl.cli.print.Ink;
 import kvctl.cli.print.Rows;
 import kvctl.cli.words.Words;
+import kvctl.client.KvClient;
 import kvctl.client.Result;
+import kvctl.cluster.Cluster;
 import kvctl.cluster.local.StageDir;
 import kvctl.cluster.view.Poll;
+import kvctl.cluster.view.Time;
 import kvctl.text.Bytes;
 import kvctl.text.UserException;
 
@@ -26,6 +27,7 @@ import kvctl.text.UserException;
  */
 public final class Shell implements AutoCloseable {
     private final Console console;
+    private final Cluster given;
     private final Errors errors = new Errors(this);
     private Settings base;
     private Settings settings;
@@ -48,6 +50,12 @@ public final class Shell implements AutoCloseable {
 
     /** @param base what holds where a command line says nothing else */
     public Shell(Console console, Settings base) {
+        this(console, base, null);
+    }
+
+    /** @param given the commands get their clients and their time from this cluster; null: from this machine */
+    public Shell(Console console, Settings base, Cluster given) {
+        this.given = given;
         this.console = console;
         this.base = base;
         this.settings = base;
@@ -56,6 +64,18 @@ public final class Shell implements AutoCloseable {
 
     public Console console() {
         return console;
+    }
+
+    /** The time by which commands wait and measure. */
+    public Time time() {
+        return given == null ? Time.REAL : given;
+    }
+
+    /** A new client, which the caller closes. @param nodeId beside which it counts as being; 0: none */
+    public KvClient connect(Target target, long timeoutMs, int nodeId) {
+        return given == null
+                ? target.connect(timeoutMs, nodeId)
+                : given.client(nodeId == 0 ? null : given.map().nodeName(nodeId), timeoutMs);
     }
 
     /** The settings of the command that runs. */
@@ -252,6 +272,7 @@ public final class Shell implements AutoCloseable {
             if (cancelled) {
                 throw new Cancelled();
             }
+            time().await(mine, Poll.FOREVER_MS);
             return mine.get();
         } catch (CancellationException e) {
             throw new Cancelled();
@@ -277,10 +298,10 @@ public final class Shell implements AutoCloseable {
             if (cancelled) {
                 throw new Cancelled();
             }
-            never.get(ms, TimeUnit.MILLISECONDS);
-        } catch (TimeoutException e) {
-            // Slept.
-        } catch (CancellationException | ExecutionException e) {
+            if (time().await(never, ms)) {
+                throw new Cancelled();
+            }
+        } catch (CancellationException e) {
             throw new Cancelled();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -293,7 +314,7 @@ public final class Shell implements AutoCloseable {
     /** As {@link Poll#until}, unless {@link #cancel} is called meanwhile. */
     public <T, E extends Exception> T poll(
             long limitMs, long everyMs, Poll.Look<T, E> look, Predicate<? super T> isEnough) throws E {
-        return Poll.until(limitMs, everyMs, look, isEnough, ms -> {
+        return Poll.until(time(), limitMs, everyMs, look, isEnough, ms -> {
             pause(ms);
             return true;
         });
@@ -311,13 +332,13 @@ public final class Shell implements AutoCloseable {
      */
     public <T> T retry(
             long limitMs, long everyMs, Predicate<RuntimeException> mayPass, Function<RuntimeException, T> attempt) {
-        long startNs = System.nanoTime();
+        long startNs = time().nowNs();
         RuntimeException last = null;
         while (true) {
             try {
                 return attempt.apply(last);
             } catch (RuntimeException e) {
-                if (!mayPass.test(e) || (System.nanoTime() - startNs) / 1_000_000 >= limitMs) {
+                if (!mayPass.test(e) || (time().nowNs() - startNs) / 1_000_000 >= limitMs) {
                     throw e;
                 }
                 last = e;

@@ -17,6 +17,7 @@ import kvctl.check.TxnWorkload;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Result;
+import kvctl.cluster.view.Time;
 
 /**
  * Clients that get, put, append, delete and compare-and-set a few keys, each sending its next request when the last one
@@ -40,15 +41,12 @@ public final class CheckLoad {
     /** Versions to choose from when it is guessed; guesses must hit now and then. */
     private static final int GUESSES = 4;
 
-    private static final Timer REAL_TIME = (ms, task) ->
-            CompletableFuture.delayedExecutor(ms, TimeUnit.MILLISECONDS).execute(task);
-
     private final Recorder recorder;
 
     /** Draws and records the requests in place of this class; null: it does so itself. */
     private final TxnWorkload txns;
 
-    private final Timer timer;
+    private final Time time;
     private final long thinkMs;
     private final AtomicIntegerArray lives;
     private final AtomicIntegerArray unknownWrites;
@@ -68,9 +66,9 @@ public final class CheckLoad {
     private volatile String lastFailure;
     private volatile boolean stopped;
 
-    private CheckLoad(Recorder recorder, TxnWorkload txns, Options options, Timer timer) {
+    private CheckLoad(Recorder recorder, TxnWorkload txns, Options options, Time time) {
         this.txns = txns;
-        this.timer = timer;
+        this.time = time;
         this.recorder = recorder;
         this.thinkMs = options.thinkMs();
         this.prefix = options.prefix();
@@ -96,24 +94,19 @@ public final class CheckLoad {
         }
     }
 
-    /** Wakes clients that rest. */
-    public interface Timer {
-        void later(long ms, Runnable task);
-    }
-
     /** Starts the clients. */
     public static CheckLoad start(Recorder recorder, List<KvClient> connections, Options options) {
-        return start(recorder, connections, options, REAL_TIME);
+        return start(recorder, connections, options, Time.REAL);
     }
 
     /** As above, with another time than that of this machine. */
-    public static CheckLoad start(Recorder recorder, List<KvClient> connections, Options options, Timer timer) {
-        return start(new CheckLoad(recorder, null, options, timer), connections, options);
+    public static CheckLoad start(Recorder recorder, List<KvClient> connections, Options options, Time time) {
+        return start(new CheckLoad(recorder, null, options, time), connections, options);
     }
 
     /** Starts clients that make transactions. */
     public static CheckLoad start(TxnWorkload txns, List<KvClient> connections, Options options) {
-        return start(new CheckLoad(null, txns, options, REAL_TIME), connections, options);
+        return start(new CheckLoad(null, txns, options, Time.REAL), connections, options);
     }
 
     private static CheckLoad start(CheckLoad load, List<KvClient> connections, Options options) {
@@ -292,7 +285,7 @@ public final class CheckLoad {
             if (ms == 0) {
                 next();
             } else {
-                timer.later(ms, this::next);
+                time.later(ms, this::next);
             }
         }
 

@@ -118,7 +118,7 @@ public final class Subject implements AutoCloseable {
      * @param timeoutMs most time for a request
      */
     public KvClient connect(int nodeId, long timeoutMs) {
-        return shell.connection().target().connect(timeoutMs, nodeId);
+        return shell.connect(shell.connection().target(), timeoutMs, nodeId);
     }
 
     /** The cluster without a shell. */

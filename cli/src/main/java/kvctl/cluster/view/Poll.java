@@ -23,7 +23,7 @@ public final class Poll {
      */
     public static <T, E extends Exception> T until(
             long limitMs, long everyMs, Look<T, E> look, Predicate<? super T> isEnough) throws E {
-        return until(limitMs, everyMs, look, isEnough, Poll::sleep);
+        return until(Time.REAL, limitMs, everyMs, look, isEnough, Poll::sleep);
     }
 
     /** As above, until that is so. @return false if it was not in time */
@@ -33,10 +33,11 @@ public final class Poll {
 
     /** As the first. @param pause waits for so many milliseconds; false ends the waiting */
     public static <T, E extends Exception> T until(
-            long limitMs, long everyMs, Look<T, E> look, Predicate<? super T> isEnough, LongPredicate pause) throws E {
-        long startNs = System.nanoTime();
+            Time time, long limitMs, long everyMs, Look<T, E> look, Predicate<? super T> isEnough, LongPredicate pause)
+            throws E {
+        long startNs = time.nowNs();
         T seen = look.look();
-        while (!isEnough.test(seen) && (System.nanoTime() - startNs) / 1_000_000 < limitMs && pause.test(everyMs)) {
+        while (!isEnough.test(seen) && (time.nowNs() - startNs) / 1_000_000 < limitMs && pause.test(everyMs)) {
             seen = look.look();
         }
         return seen;

@@ -47,6 +47,17 @@ final class Disk implements DiskFaults {
         return bytes;
     }
 
+    /** How long {@link #before} holds up a sync, for a simulator, which can't wait there. */
+    long syncMs() {
+        return rules.stream()
+                .mapToLong(rule -> rule.fault() instanceof Fault.SlowDisk slow ? slow.syncMs() : 0)
+                .sum();
+    }
+
+    boolean isFailing() {
+        return rules.stream().anyMatch(rule -> rule.fault() instanceof Fault.FailingDisk);
+    }
+
     private synchronized void waitFor(ActiveFault rule, long ms) {
         long endNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(ms);
         boolean interrupted = false;

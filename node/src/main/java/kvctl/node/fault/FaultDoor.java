@@ -55,7 +55,7 @@ public final class FaultDoor {
         } else if (request instanceof Request.SendProbe probe) {
             return probe(probe);
         } else if (request instanceof Request.GetProbes) {
-            return new Response.ProbesReply(faults.probes().list(Faults.nowMs()));
+            return new Response.ProbesReply(faults.probes().list(faults.nowMs()));
         }
         return new Response.FaultsReply(faults.list());
     }

@@ -35,7 +35,7 @@ public final class Faults {
     private final AtomicLong heldBytes = new AtomicLong();
     private volatile InForce inForce;
     private volatile Skew skew = Skew.NONE;
-    private ScheduledExecutorService eventLoop;
+    private volatile Timer timer = new OfEventLoop(null);
     private Links links;
     private boolean hasOnlyLinks;
     private boolean hasStreams;
@@ -47,6 +47,26 @@ public final class Faults {
 
         /** Sends a probe to another node. */
         void probe(int to, long number);
+    }
+
+    /** The clock by which faults end, and tasks on the event loop. */
+    public interface Timer {
+        long nowMs();
+
+        void later(long ms, Runnable task);
+    }
+
+    /** @param eventLoop null before the start */
+    private record OfEventLoop(ScheduledExecutorService eventLoop) implements Timer {
+        @Override
+        public long nowMs() {
+            return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+        }
+
+        @Override
+        public void later(long ms, Runnable task) {
+            eventLoop.schedule(task, ms, TimeUnit.MILLISECONDS);
+        }
     }
 
     private record Injected(Request.InjectFault request, long sinceMs, long untilMs, List<ActiveFault> rules) {}
@@ -98,8 +118,12 @@ public final class Faults {
     }
 
     /** Before the first connection. */
-    public void start(ScheduledExecutorService newEventLoop, Links newLinks) {
-        eventLoop = newEventLoop;
+    public void start(ScheduledExecutorService eventLoop, Links newLinks) {
+        start(new OfEventLoop(eventLoop), newLinks);
+    }
+
+    void start(Timer newTimer, Links newLinks) {
+        timer = newTimer;
         links = newLinks;
     }
 
@@ -169,6 +193,10 @@ public final class Faults {
         probes.arrived(from, number, nowMs());
     }
 
+    Disk brokenDisk() {
+        return disk;
+    }
+
     AtomicLong heldBytes() {
         return heldBytes;
     }
@@ -215,7 +243,7 @@ public final class Faults {
         injected.put(request.id(), new Injected(request, nowMs, untilMs, rules));
         change();
         if (request.forMs() > 0) {
-            eventLoop.schedule(this::expire, request.forMs(), TimeUnit.MILLISECONDS);
+            timer.later(request.forMs(), this::expire);
         }
     }
 
@@ -225,7 +253,7 @@ public final class Faults {
      * the running ones is preceded by a selection.
      */
     void afterSettling(Runnable action) {
-        eventLoop.schedule(() -> eventLoop.schedule(action, 1, TimeUnit.MILLISECONDS), 1, TimeUnit.MILLISECONDS);
+        timer.later(1, () -> timer.later(1, action));
     }
 
     /** @param id empty: all */
@@ -315,7 +343,7 @@ public final class Faults {
         gates.remove(gate);
     }
 
-    static long nowMs() {
-        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+    long nowMs() {
+        return timer.nowMs();
     }
 }

@@ -36,7 +36,6 @@ import kvctl.sim.Simulation;
  */
 public final class KvCluster {
     private static final long CLIENT_TIMEOUT_MS = 4_000;
-    private static final LinkFaults UNRELIABLE_CLIENT = new LinkFaults(100, 9_000, 0.05, 0, 0, 0, 0);
 
     /** A client and its place in the network. */
     public static final class Client {
@@ -61,12 +60,6 @@ public final class KvCluster {
 
         SimTransport transport() {
             return transport;
-        }
-
-        /** It does not reach these nodes, and its connections to all others lose and delay, or not. */
-        public void disturb(Set<Integer> cutFrom, boolean unreliable) {
-            transport.cutFrom(cutFrom);
-            transport.faults(unreliable ? UNRELIABLE_CLIENT : LinkFaults.NONE);
         }
     }
 
@@ -209,12 +202,18 @@ public final class KvCluster {
 
     /** A new client that knows all nodes. */
     public Client client() {
+        return clientAt(0);
+    }
+
+    /** @param place node beside which it counts as being, so that faults made there are its own, too; 0: none */
+    public Client clientAt(int place) {
         int clientId = clients.size();
         SimTransport transport = new SimTransport(simulation, clientId, byAddress::get);
         KvClient kv = KvClient.builder()
                 .endpoints(topology.nodes().stream().map(Topology.Node::address).toList())
                 .clusterId(topology.cluster())
                 .name("c" + clientId)
+                .at(place)
                 .requestTimeoutMs(clientTimeoutMs)
                 .build(transport);
         Client client = new Client(clientId, transport, kv);
@@ -230,7 +229,7 @@ public final class KvCluster {
     }
 
     /** The reaction to a process that ended by an injected fault of its disk; else it is started again at once. */
-    void onDiskFailure(Consumer<? super SimServer> reaction) {
+    public void onDiskFailure(Consumer<? super SimServer> reaction) {
         onDiskFailure = reaction;
     }
 

@@ -122,6 +122,12 @@ public record ShardSwarm(
             boolean onOneMachine) {
         Topology.Settings settings = new Topology.Settings(
                 Topology.Settings.DEFAULT.heapBytes(), snapshotEntries, snapshotBytes, HEARTBEAT_MS, ELECTION_MS, true);
+        return topology(shards, nodes, settings, groups, onOneMachine);
+    }
+
+    /** A topology with any timing. */
+    public static Topology topology(
+            int shards, int nodes, Topology.Settings settings, List<Topology.Group> groups, boolean onOneMachine) {
         List<Topology.Node> made = IntStream.rangeClosed(1, nodes)
                 .mapToObj(id -> new Topology.Node(
                         id, "n" + id, onOneMachine ? "127.0.0.1" : "127.0.0." + id, FIRST_PORT + id - 1, settings))

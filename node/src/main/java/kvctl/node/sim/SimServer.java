@@ -8,17 +8,21 @@ import java.util.SortedMap;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.random.RandomGenerator;
 import kvctl.node.access.KnownPeers;
 import kvctl.node.core.Core;
 import kvctl.node.core.PendingRequest;
+import kvctl.node.fault.SimFaults;
 import kvctl.node.loop.Mail;
 import kvctl.node.moves.Pace;
 import kvctl.node.notes.Note;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.Message;
 import kvctl.sim.SimProcess;
@@ -37,6 +41,7 @@ public final class SimServer extends SimProcess {
     private static final long TIMER_GRID_MS = 20;
     private static final long WATCH_EVERY_MS = 20;
     private static final long MAINTAIN_EVERY_MS = 1000;
+    private static final long SLOW_SYNC_STEP_US = 2_000;
     private static final long WIPED = 1_000_000;
 
     /** Between the hellos of a node that is refused. */
@@ -72,6 +77,7 @@ public final class SimServer extends SimProcess {
             StorageConfig.DEFAULT.dropRowsPerCommit(),
             256 << 10);
 
+    private final Simulation simulation;
     private final Topology topology;
     private final Pace pace;
     private final Topology.Node self;
@@ -86,6 +92,11 @@ public final class SimServer extends SimProcess {
 
     private Storage storage;
     private Core core;
+
+    /** Those that commands have made; they end with the process. */
+    private SimFaults faults;
+
+    private boolean isDiskFilled;
 
     /** The disk is writing what this turn saves. */
     private boolean saving;
@@ -105,6 +116,7 @@ public final class SimServer extends SimProcess {
 
     SimServer(Topology topology, int nodeId, Pace pace, Simulation simulation, Sender sender, Watcher watcher) {
         super(simulation, nodeId, "n" + nodeId);
+        this.simulation = simulation;
         this.topology = topology;
         this.pace = pace;
         this.self = topology.node(nodeId);
@@ -142,17 +154,23 @@ public final class SimServer extends SimProcess {
     @Override
     public void start() {
         begin();
+        faults = new SimFaults(self.id(), self.name(), topology.nodes().size(), new Host());
+        obeyFullDisk();
         guarded(() -> {
             Identity identity = new Identity(topology.cluster(), self.name(), self.id());
             storage = Storage.inMemory(disk, identity, born, STORAGE);
             SplittableRandom random = new SplittableRandom(dice.nextLong());
-            Core.Ports ports = new Core.Ports(storage, new Links(), random, () -> new Core.Facts(0, 0, 0, 0));
+            Core.Ports ports = new Core.Ports(storage, new Links(), random, this::facts);
             core = new Core(topology, self.id(), pace, ports, nowMs());
             watchedMs = nowMs();
             maintainedMs = nowMs();
             watcher.stepped(this);
             begun();
         });
+    }
+
+    private Core.Facts facts() {
+        return new Core.Facts(0, 0, 0, 0, faults.inForce().ids(), "");
     }
 
     /** Cuts the power; what was under way to the tables has arrived or not, and a write of logs may be torn. */
@@ -242,11 +260,13 @@ public final class SimServer extends SimProcess {
     // --- input ---
 
     void receive(int from, Envelope envelope) {
-        if (up()) {
+        if (up() && !faults.inForce().cutFrom(from)) {
             Mail mail = envelope.open(from);
             execute(nowMs -> {
                 if (mail.note() == null) {
                     core.receive(mail.groupId(), from, mail.message(), nowMs);
+                } else if (mail.note() instanceof Note.Probe probe) {
+                    faults.inForce().probeArrived(from, probe.number());
                 } else {
                     core.receive(from, mail.note(), nowMs);
                 }
@@ -256,7 +276,21 @@ public final class SimServer extends SimProcess {
 
     /** A client's request; it goes the way of a request that came by the network. */
     void take(PendingRequest pending) {
-        execute(nowMs -> core.take(pending, nowMs, nowMs));
+        execute(nowMs -> core.take(pending, nowMs(), nowMs));
+    }
+
+    /** A request about faults does not wait for the loop, so a node whose disk hangs can be healed. */
+    void take(Request.OfFaults request, Consumer<Response> reply) {
+        if (paused()) {
+            execute(nowMs -> faults.answer(request, reply));
+        } else {
+            faults.answer(request, reply);
+        }
+    }
+
+    /** Of the process that runs, or ran last. */
+    SimFaults faults() {
+        return faults;
     }
 
     /** Does something inside the next turn; what does not fit is dropped, as by a full socket. */
@@ -291,14 +325,30 @@ public final class SimServer extends SimProcess {
     @Override
     protected void turn() {
         guarded(() -> {
-            takeInputs();
-            core.prepare(nowMs());
+            long nowMs = faults.replicaMs();
+            long skippedMs = faults.takeSkippedMs();
+            if (skippedMs > 0) {
+                core.skip(skippedMs);
+            }
+            takeInputs(nowMs);
+            core.prepare(nowMs);
             send();
             saving = core.hasSaves();
             if (saving) {
-                await(50 + Simulation.exponential(dice, diskMeanUs), () -> {}, () -> guarded(this::save));
+                awaitSync(50 + Simulation.exponential(dice, diskMeanUs), nowMs());
             } else {
                 finish();
+            }
+        });
+    }
+
+    /** A disk that was made slow holds the sync up for as long as it is to, or until it is healed. */
+    private void awaitSync(long us, long sinceMs) {
+        await(us, () -> {}, () -> {
+            if (nowMs() - sinceMs < faults.syncMs()) {
+                awaitSync(SLOW_SYNC_STEP_US, sinceMs);
+            } else {
+                guarded(this::save);
             }
         });
     }
@@ -306,6 +356,9 @@ public final class SimServer extends SimProcess {
     /** It may be killed between the save and the first message that tells of it. */
     private void save() {
         saving = false;
+        if (faults.failsSyncs()) {
+            disk.failSync(1);
+        }
         core.save();
         await(1 + Simulation.exponential(dice, diskMeanUs / 8), () -> {}, () -> guarded(this::finish));
     }
@@ -318,7 +371,7 @@ public final class SimServer extends SimProcess {
 
     private void finish() {
         turnEnds();
-        long nowMs = nowMs();
+        long nowMs = faults.replicaMs();
         core.finish(nowMs);
         send();
         watcher.stepped(this); // Before anything can fail: others are on their way to act on this turn.
@@ -328,7 +381,7 @@ public final class SimServer extends SimProcess {
             core.maintain(nowMs);
         }
         long dueMs = core.nextDeadlineMs();
-        sleepUntil(dueMs <= nowMs ? nowMs : onGrid(Math.min(dueMs, nowMs + 1000)));
+        sleepUntil(faults.sleep(dueMs <= nowMs ? 0 : onGrid(Math.min(dueMs, nowMs + 1000)) - nowMs));
     }
 
     private long onGrid(long dueMs) {
@@ -373,18 +426,60 @@ public final class SimServer extends SimProcess {
         return cause.getMessage() != null && cause.getMessage().startsWith("injected");
     }
 
+    private void post(int to, Envelope envelope) {
+        faults.toNode(to).pass(envelope.bytes().length, () -> sender.send(nodeId(), to, envelope));
+    }
+
+    /** Room that a test has taken from the disk itself stays taken. */
+    private void obeyFullDisk() {
+        long freeBytes = faults.inForce().disk().freeBytes(Long.MAX_VALUE);
+        if (isDiskFilled || freeBytes == 0) {
+            disk.room(freeBytes);
+        }
+        isDiskFilled = freeBytes == 0;
+    }
+
+    /** One life of the process, as its faults see it. */
+    private final class Host implements SimFaults.Host {
+        private final int life = incarnation();
+
+        @Override
+        public long nowMs() {
+            return SimServer.this.nowMs();
+        }
+
+        @Override
+        public void later(long ms, Runnable task) {
+            simulation.after(ms * 1000, () -> {
+                if (up() && life == incarnation()) {
+                    task.run();
+                }
+            });
+        }
+
+        @Override
+        public void obey() {
+            obeyFullDisk();
+        }
+
+        @Override
+        public void probe(int to, long number) {
+            post(to, Envelope.of(new Note.Probe(number)));
+        }
+    }
+
     private final class Links implements Core.Links {
         @Override
         public void send(int groupId, int to, Message message) {
             unsent.add(() -> {
                 watcher.sent(message);
-                sender.send(nodeId(), to, Envelope.of(groupId, message));
+                post(to, Envelope.of(groupId, message));
             });
         }
 
         @Override
         public void send(int to, Note note) {
-            unsent.add(() -> sender.send(nodeId(), to, Envelope.of(note)));
+            unsent.add(() -> post(to, Envelope.of(note)));
         }
 
         @Override

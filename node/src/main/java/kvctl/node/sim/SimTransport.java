@@ -8,9 +8,12 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import kvctl.client.Transport;
 import kvctl.node.core.PendingRequest;
+import kvctl.node.fault.Faults;
+import kvctl.node.fault.SimFaults;
 import kvctl.protocol.Frame;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
+import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.sim.LinkFaults;
 import kvctl.sim.Simulation;
@@ -22,6 +25,7 @@ import kvctl.sim.Trace;
  */
 final class SimTransport implements Transport {
     private static final long EPOCH_MS = 1_700_000_000_000L;
+    private static final int FRAME_BYTES = 100;
     private static final long LEARNS_LOSS_US = 300_000;
 
     private final Simulation simulation;
@@ -116,7 +120,7 @@ final class SimTransport implements Transport {
 
     @Override
     public Link connect(String address, Supplier<Hello> hello, Listener listener) {
-        return new Connection(servers.apply(address), listener);
+        return new Connection(servers.apply(address), hello.get().at(), listener);
     }
 
     @Override
@@ -127,19 +131,29 @@ final class SimTransport implements Transport {
     /** One connection, both ends of it. */
     final class Connection implements Link, PendingRequest.Door {
         private final SimServer server;
+        private final int place;
         private final Listener listener;
+
+        /** Null until the server has accepted it, and for a client that is beside no node. */
+        private SimFaults.Way requests;
+
+        private SimFaults.Way answers;
         private long toServerUs;
         private long toClientUs;
         private boolean closed;
         private boolean broken;
         private boolean willLearn;
 
-        Connection(SimServer server, Listener listener) {
+        /** @param place node beside which the client counts as being; 0: none */
+        Connection(SimServer server, int place, Listener listener) {
             this.server = server;
+            this.place = place;
             this.listener = listener;
             toServer(() -> {
                 if (server.up()) {
                     server.opened(this);
+                    requests = place == 0 ? null : server.faults().fromClientAt(place);
+                    answers = place == 0 ? null : server.faults().toClientAt(place);
                     server.execute(nowMs -> {
                         HelloReply reply = server.welcome();
                         toClient(() -> listener.opened((HelloReply.Accepted) reply));
@@ -156,10 +170,29 @@ final class SimTransport implements Transport {
             toServer(() -> {
                 if (server.up()) {
                     long deadlineMs = server.nowMs() + ask.timeLeftMs();
-                    server.take(new PendingRequest(this, ask.correlationId(), ask.request(), deadlineMs, 100));
+                    pass(
+                            requests,
+                            () -> take(new PendingRequest(
+                                    this, ask.correlationId(), ask.request(), deadlineMs, FRAME_BYTES)));
                 }
             });
             return true;
+        }
+
+        private void take(PendingRequest pending) {
+            if (pending.request() instanceof Request.OfFaults request) {
+                server.take(request, response -> answer(pending, response));
+            } else {
+                server.take(pending);
+            }
+        }
+
+        private static void pass(SimFaults.Way way, Runnable onward) {
+            if (way == null) {
+                onward.run();
+            } else {
+                way.pass(FRAME_BYTES, onward);
+            }
         }
 
         @Override
@@ -174,7 +207,7 @@ final class SimTransport implements Transport {
                             Trace.mix(digest, clientId),
                             () -> "n" + server.nodeId() + " > c" + clientId + " " + SimText.of(pending.request()) + ": "
                                     + SimText.of(response));
-            toClient(() -> listener.answered(pending.correlationId(), response));
+            pass(answers, () -> toClient(() -> listener.answered(pending.correlationId(), response)));
         }
 
         @Override
@@ -230,8 +263,16 @@ final class SimTransport implements Transport {
             });
         }
 
+        private boolean isCut() {
+            if (place == 0 || !server.up()) {
+                return unreachable.contains(server.nodeId());
+            }
+            Faults inForce = server.faults().inForce();
+            return inForce.cutFrom(place) || inForce.cutTo(place);
+        }
+
         private boolean reaches() {
-            if (!unreachable.contains(server.nodeId())) {
+            if (!isCut()) {
                 return true;
             }
             breakOff();
@@ -243,7 +284,7 @@ final class SimTransport implements Transport {
             if (broken || closed) {
                 return false;
             }
-            if (unreachable.contains(server.nodeId()) || links.nextDouble() < faults.loss()) {
+            if (isCut() || links.nextDouble() < faults.loss()) {
                 breakOff();
                 return false;
             }

@@ -1,0 +1,98 @@
+package kvctl.cluster;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import kvctl.client.KvClient;
+import kvctl.cluster.RunningFaults.Answer;
+import kvctl.cluster.RunningFaults.Question;
+import kvctl.cluster.view.Time;
+import kvctl.protocol.FaultStatus;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+
+/** The faults that a {@link Cluster} makes, on real or virtual time: each has an id, is proved, and can be healed by itself. */
+final class ClusterFaults {
+    private static final long ASK_MS = 10_000;
+
+    /** A fault that nobody heals, because this process was killed, heals by itself. */
+    private static final long FAULT_MS = TimeUnit.MINUTES.toMillis(10);
+
+    private final KvClient client;
+    private final ShardMap map;
+    private final Time time;
+    private final RunningFaults nodes;
+    private int lastFault;
+
+    ClusterFaults(KvClient client, ShardMap map, Time time) {
+        this.client = client;
+        this.map = map;
+        this.time = time;
+        this.nodes = new RunningFaults(map, this::ask, this::pause);
+    }
+
+    Cluster.ActiveFault make(FaultSpec fault, long seed) {
+        Made made = new Made(nextId());
+        Set<String> silent = nodes.tell(made.id(), fault, FAULT_MS, seed);
+        int open = nodes.prove(fault, silent, time.nowNs()).open();
+        if (open > 0) {
+            made.heal();
+            throw new UserException(ExitCode.EXPECTATION, open + " cut links still let messages through.", null);
+        }
+        return made;
+    }
+
+    /** The id behind all that are in force, as {@code kvctl} gives them. */
+    private String nextId() {
+        nodes.inForce().stream()
+                .map(FaultStatus::id)
+                .filter(id -> id.matches("f[0-9]{1,8}"))
+                .forEach(id -> lastFault = Math.max(lastFault, Integer.parseInt(id.substring(1))));
+        return "f" + ++lastFault;
+    }
+
+    private List<Answer> ask(List<Question> questions) {
+        List<CompletableFuture<Answer>> asked = new ArrayList<>();
+        for (Question question : questions) {
+            asked.add(client.faultsAsync(map.nodeId(question.node()), question.request(), ASK_MS)
+                    .handle((response, error) ->
+                            new Answer(question.node(), response, error == null ? null : KvClient.failure(error))));
+        }
+        time.join(CompletableFuture.allOf(asked.toArray(CompletableFuture<?>[]::new)));
+        return asked.stream().map(CompletableFuture::join).toList();
+    }
+
+    private void pause(long ms) {
+        CompletableFuture<Void> over = new CompletableFuture<>();
+        time.later(ms, () -> over.complete(null));
+        time.join(over);
+    }
+
+    private final class Made implements Cluster.ActiveFault {
+        private final String id;
+
+        Made(String id) {
+            this.id = id;
+        }
+
+        @Override
+        public String id() {
+            return id;
+        }
+
+        /** @throws UserException if a node that is there did not answer */
+        @Override
+        public void heal() {
+            List<String> silent = nodes.heal(List.of(id));
+            if (!silent.isEmpty()) {
+                throw new UserException(
+                        ExitCode.UNREACHABLE,
+                        String.join(", ", silent) + " did not respond, and may still have the fault " + id + ".",
+                        "kvctl heal " + id);
+            }
+        }
+    }
+}
