@@ -4,12 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import kvctl.ClassBudget;
+import kvctl.Rounds;
+import kvctl.cli.script.FaultScript;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -17,11 +18,12 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Rows of the fault matrix, each as a script that people can run, one after the other on the same cluster. */
+/**
+ * Rows of the fault matrix, each as a script that people can run, one after the other on the same cluster. Those that
+ * {@code SimulatedScriptsTest} runs in every build are run here in long rounds.
+ */
 @ClassBudget.Costs(seconds = 50, because = "it runs every script of examples/faults")
 final class FaultScriptsIT {
-    private static final Path SCRIPTS = Path.of("../examples/faults");
-
     @TempDir
     static Path temp;
 
@@ -39,15 +41,13 @@ final class FaultScriptsIT {
 
     @ParameterizedTest
     @MethodSource("scripts")
-    void doesWhatItSays(String script) throws Exception {
-        Path file = SCRIPTS.resolve(script).toAbsolutePath();
-        String text = Files.readString(file);
+    void doesWhatItSays(FaultScript script) throws Exception {
+        String text = script.text();
         // What a script pipes into finds the cluster by the environment of the command's process, and a check writes
-        // what
-        // it has found into the folder of that.
+        // what it has found into the folder of that.
         boolean isAlone = text.contains("\\|") || text.contains("VIOLATED");
         Kvctl user = isAlone ? kvctl.inside("", List.of("env", "-C", temp.toString()), Map.of()) : kvctl;
-        user.run("-f", file.toString(), "--echo").succeeds();
+        user.run("-f", script.file().toString(), "--echo").succeeds();
         assertThat(kvctl.run("-e", "faults --no-header", "-e", "wait healthy --timeout 60s")
                         .succeeds()
                         .out())
@@ -59,7 +59,7 @@ final class FaultScriptsIT {
     @Test
     void D12_nodesWithoutADiskToWriteOnServeReadsAndGoOnWithoutARestart() throws Exception {
         assumeThat(mountsAllowed()).as("unshare --map-root-user --mount").isTrue();
-        Kvctl.Ran ran = kvctl.script(SCRIPTS.resolve("full-disk.sh")).succeeds();
+        Kvctl.Ran ran = kvctl.script(FaultScript.FOLDER.resolve("full-disk.sh")).succeeds();
         assertThat(ran.out()).contains("\n2000\n", "\tfull\t", "== There is room again\n3\n");
         assertThat(ran.err()).contains("the disk of n", "is nearly full");
     }
@@ -73,14 +73,7 @@ final class FaultScriptsIT {
         return process.waitFor() == 0;
     }
 
-    static Stream<String> scripts() throws IOException {
-        try (Stream<Path> files = Files.list(SCRIPTS)) {
-            return files
-                    .map(file -> file.getFileName().toString())
-                    .filter(name -> name.endsWith(".kv"))
-                    .sorted()
-                    .toList()
-                    .stream();
-        }
+    static Stream<FaultScript> scripts() throws IOException {
+        return FaultScript.all().stream().filter(script -> Rounds.LONG || script.needsProcesses());
     }
 }
