@@ -1,14 +1,11 @@
 package kvctl.node;
 
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import kvctl.node.topology.Topology;
+import kvctl.text.SmallFile;
 
 /**
  * The cluster that a node's data was made for: shards, the members of every group, and where it is kept. A small file
@@ -125,27 +122,14 @@ final class Origin {
     }
 
     private void write(Path path) throws IOException {
-        Path next = file.resolveSibling("origin.new");
-        try (FileChannel channel = FileChannel.open(
-                next, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
-            channel.write(ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8)));
-            channel.force(true);
-        }
-        Files.move(next, path, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-        sync(file.getParent());
+        SmallFile.replaceDurably(path, text.getBytes(StandardCharsets.UTF_8), file.resolveSibling("origin.new"));
         try {
             // The whole way up may have been made just now (HAZARDS D9).
             for (Path above = file.getParent().getParent(); above != null; above = above.getParent()) {
-                sync(above);
+                SmallFile.sync(above);
             }
         } catch (IOException e) {
             // It can't be written, so what is in it was not made by us: somebody else's folder, or the root of a Mac.
-        }
-    }
-
-    private static void sync(Path directory) throws IOException {
-        try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
-            channel.force(true);
         }
     }
 }

@@ -2,8 +2,6 @@ package kvctl.cluster.local;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileSystems;
@@ -11,8 +9,6 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
@@ -27,6 +23,7 @@ import kvctl.client.Credentials;
 import kvctl.node.access.Access;
 import kvctl.text.ExitCode;
 import kvctl.text.SavedText;
+import kvctl.text.SmallFile;
 import kvctl.text.Tokens;
 import kvctl.text.UserException;
 
@@ -515,26 +512,9 @@ public record ClusterDir(Path root) {
         createDirectories(file.getParent());
         Path temp = Files.createTempFile(file.getParent(), "." + file.getFileName(), ".tmp", attributes("rw-------"));
         try {
-            try (FileChannel channel = FileChannel.open(temp, StandardOpenOption.WRITE)) {
-                ByteBuffer buffer = ByteBuffer.wrap(content);
-                while (buffer.hasRemaining()) {
-                    channel.write(buffer);
-                }
-                channel.force(true);
-            }
-            Files.move(temp, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+            SmallFile.replaceDurably(file, content, temp);
         } finally {
             Files.deleteIfExists(temp);
-        }
-        sync(file.getParent());
-    }
-
-    /** Makes a file's content, or which files a folder has, outlast a power cut. */
-    static void sync(Path path) throws IOException {
-        if (posix()) {
-            try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
-                channel.force(true);
-            }
         }
     }
 

@@ -20,6 +20,7 @@ import kvctl.node.notes.Room;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.SizeText;
 import kvctl.text.ExitCode;
+import kvctl.text.SmallFile;
 import kvctl.text.UserException;
 
 /**
@@ -93,14 +94,14 @@ public final class Draft implements AutoCloseable {
     /** Its files are durable already ({@link #sync}); on return, so is its place. */
     void moveTo(Path place) throws IOException {
         Files.move(folder.root(), place, StandardCopyOption.ATOMIC_MOVE);
-        ClusterDir.sync(folder.root().getParent());
-        ClusterDir.sync(place.getParent());
+        SmallFile.sync(folder.root().getParent());
+        SmallFile.sync(place.getParent());
     }
 
     void sync() throws IOException {
         try (Stream<Path> paths = Files.walk(folder.root())) {
             for (Path path : (Iterable<Path>) paths::iterator) {
-                ClusterDir.sync(path);
+                SmallFile.sync(path);
             }
         }
     }

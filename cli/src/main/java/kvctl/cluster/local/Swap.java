@@ -8,6 +8,7 @@ import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Optional;
 import kvctl.node.topology.Topology;
+import kvctl.text.SmallFile;
 
 /**
  * Puts a checkpoint's files in the place of its cluster's. All that is to come is copied first, and is whole and durable before a
@@ -111,7 +112,7 @@ public final class Swap implements AutoCloseable {
             Files.move(place, old);
         }
         Files.move(next.root().resolve("nodes"), place);
-        ClusterDir.sync(next.root());
-        ClusterDir.sync(cluster.root());
+        SmallFile.sync(next.root());
+        SmallFile.sync(cluster.root());
     }
 }

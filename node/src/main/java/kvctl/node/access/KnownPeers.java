@@ -2,17 +2,14 @@ package kvctl.node.access;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.zip.CRC32C;
 import kvctl.node.topology.Topology;
+import kvctl.text.SmallFile;
 
 /**
  * Which data directory each peer had when it was first met, by its incarnation. A peer that comes back with another one
@@ -167,17 +164,8 @@ public final class KnownPeers {
     }
 
     private void write(TreeMap<Integer, Long> all) {
-        Path next = file.resolveSibling(file.getFileName() + ".new");
         try {
-            try (FileChannel channel = FileChannel.open(
-                    next, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
-                channel.write(ByteBuffer.wrap(text(all).getBytes(StandardCharsets.US_ASCII)));
-                channel.force(true);
-            }
-            Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-            try (FileChannel directory = FileChannel.open(file.toAbsolutePath().getParent(), StandardOpenOption.READ)) {
-                directory.force(true);
-            }
+            SmallFile.replaceDurably(file, text(all));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
