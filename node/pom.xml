@@ -86,13 +86,14 @@
         <artifactId>maven-jar-plugin</artifactId>
         <executions>
           <execution>
-            <!-- The planted bugs, of which cli runs some in real processes, and what its tests may cost. -->
+            <!-- The planted bugs, of which cli runs some in real processes, and what the tests of both share. -->
             <goals>
               <goal>test-jar</goal>
             </goals>
             <configuration>
               <includes>
                 <include>kvctl/node/mutants/**</include>
+                <include>kvctl/Chromium*</include>
                 <include>kvctl/ClassBudget*</include>
                 <include>kvctl/Rounds*</include>
                 <include>META-INF/services/*</include>

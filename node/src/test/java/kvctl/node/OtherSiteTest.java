@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import kvctl.Chromium;
 import kvctl.client.KvClient;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -18,8 +19,6 @@ import org.junit.jupiter.api.io.TempDir;
 /** A page of another site in a real browser, on the machine where a cluster runs. */
 @Tag("slow")
 final class OtherSiteTest {
-    private static final List<String> BROWSERS = List.of("chromium", "chromium-browser", "google-chrome");
-
     /** All ways for a page to have a request sent; %s is the node. */
     private static final String ATTACK = """
             <!doctype html><title>another site</title>
@@ -45,30 +44,11 @@ final class OtherSiteTest {
     @TempDir
     Path directory;
 
-    private static String browser() throws Exception {
-        for (String name : BROWSERS) {
-            if (new ProcessBuilder("sh", "-c", "command -v " + name + " >/dev/null")
-                            .start()
-                            .waitFor()
-                    == 0) {
-                return name;
-            }
-        }
-        throw new AssertionError("one of " + BROWSERS + " is needed (Debian: apt-get install chromium)");
-    }
-
     private String browse(String address) throws Exception {
         Path out = directory.resolve("out");
-        List<String> command = List.of(
-                browser(),
-                "--headless",
-                "--no-sandbox", // Containers and CI have no other user than root, who can have none.
-                "--disable-gpu",
-                "--no-first-run",
-                "--disable-background-networking",
-                "--disable-component-update",
-                "--disable-sync",
-                "--user-data-dir=" + directory.resolve("profile"),
+        List<String> command = Chromium.command(
+                directory.resolve("profile"),
+                "--no-sandbox", // Some containers let no user have one.
                 "--virtual-time-budget=3000",
                 "--dump-dom",
                 address);

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import kvctl.Chromium;
 import kvctl.cli.Shipped;
 import kvctl.cli.launch.LivePage;
 import kvctl.sim.SeedRun;
@@ -29,7 +30,7 @@ final class SimulatedPageIT {
 
     @BeforeAll
     static void open(@TempDir Path temp) throws Exception {
-        assumeTrue(LivePage.browser() != null, "no browser is installed (Debian: apt-get install chromium)");
+        assumeTrue(Chromium.isInstalled(), Chromium.MISSING);
         page = LivePage.open(Files.createDirectory(temp.resolve("profile")), "about:blank");
     }
 
@@ -42,14 +43,8 @@ final class SimulatedPageIT {
 
     @BeforeEach
     void begin() {
-        load("#seed=7");
+        page.openAnew(FILE + "#seed=7");
         page.until(STATE, "g1 is available · survives 2 more failures");
-    }
-
-    private static void load(String fragment) {
-        page.open("about:blank");
-        page.until("location.href", "about:blank");
-        page.open(FILE + fragment);
     }
 
     @Test
@@ -75,7 +70,7 @@ final class SimulatedPageIT {
         page.click("document.getElementById('pause')");
         String seen = page.ask(FIGURES);
         assertThat(seen).contains("key1=1", "killed");
-        load(page.ask("import('server.js').then(it => it.link())"));
+        page.openAnew(FILE + page.ask("import('server.js').then(it => it.link())"));
         page.until(FIGURES, seen);
     }
 

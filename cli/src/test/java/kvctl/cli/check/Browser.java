@@ -14,9 +14,6 @@ public final class Browser implements AutoCloseable {
 
     /** @param directory for what it writes down */
     public Browser(Path directory) throws Exception {
-        assertThat(LivePage.browser())
-                .as("a browser is installed (Debian: apt-get install chromium)")
-                .isNotNull();
         Files.createDirectories(PICTURES);
         tab = LivePage.open(Files.createDirectories(directory.resolve("profile")), "about:blank");
     }
@@ -40,9 +37,7 @@ public final class Browser implements AutoCloseable {
 
     /** A page is complete when its pictures have come or failed, so a hostile one has had its chance by then. */
     private void load(Path page) {
-        tab.open("about:blank");
-        tab.until("location.href", "about:blank");
-        tab.open(page.toUri().toString());
+        tab.openAnew(page.toUri().toString());
         tab.until("location.protocol + document.readyState", "file:complete");
     }
 

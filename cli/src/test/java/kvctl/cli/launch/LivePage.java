@@ -13,7 +13,6 @@ import java.net.http.WebSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -23,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import kvctl.Chromium;
 import kvctl.cli.print.Json;
 import kvctl.cluster.local.ProcessRef;
 
@@ -52,27 +52,10 @@ public final class LivePage implements AutoCloseable {
                 .join();
     }
 
-    /** Null: none is installed. */
-    public static String browser() {
-        for (String name : List.of("chromium", "chromium-browser", "google-chrome")) {
-            for (String folder : System.getenv("PATH").split(":")) {
-                if (Files.isExecutable(Path.of(folder, name))) {
-                    return name;
-                }
-            }
-        }
-        return null;
-    }
-
     /** @param directory for what the browser writes down */
     public static LivePage open(Path directory, String url) throws Exception {
-        List<String> command = new ArrayList<>(List.of(browser(), "--headless", "--disable-gpu", "--disable-quic"));
-        command.addAll(List.of("--no-first-run", "--disable-background-networking", "--disable-component-update"));
-        command.addAll(List.of("--disable-sync", "--window-size=1280,720", "--remote-debugging-port=0"));
-        if ("root".equals(System.getProperty("user.name"))) {
-            command.add("--no-sandbox"); // For root it has none.
-        }
-        command.addAll(List.of("--user-data-dir=" + directory, "about:blank"));
+        List<String> command =
+                Chromium.command(directory, "--window-size=1280,720", "--remote-debugging-port=0", "about:blank");
         Process process = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(directory.resolveSibling("browser.log").toFile())
@@ -204,6 +187,13 @@ public final class LivePage implements AutoCloseable {
                 .until(
                         () -> call("Page.navigate", "{\"url\":" + new Json().text(url) + "}"),
                         answer -> !answer.contains("\"errorText\""));
+    }
+
+    /** Leaves the page first, so that nothing of it is taken for the new one, and the same address is loaded again. */
+    public void openAnew(String url) {
+        open("about:blank");
+        until("location.href", "about:blank");
+        open(url);
     }
 
     public void resize(int width, int height) {

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import kvctl.Chromium;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -66,7 +67,7 @@ final class MessagesPageIT {
 
     @Test
     void aBrokenRuleLeadsToItsMessagesWhichStayTextAndAreKeptFromGuests() throws Exception {
-        assumeTrue(LivePage.browser() != null, "no browser is installed (Debian: apt-get install chromium)");
+        assumeTrue(Chromium.isInstalled(), Chromium.MISSING);
         Path profile = Files.createDirectories(temp.resolve("profile"));
         browser = new FutureTask<>(
                 () -> LivePage.open(profile, "about:blank")); // Its start takes as long as the cluster's.

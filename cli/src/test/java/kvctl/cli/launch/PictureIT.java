@@ -15,6 +15,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import kvctl.Chromium;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.view.Survey;
@@ -53,7 +54,7 @@ final class PictureIT {
     @Tag("alone")
     @Test
     void thePageBreaksAndMendsByClicksGivesALessonAndIsSharedAndSaved() throws Exception {
-        assumeTrue(LivePage.browser() != null, "no browser is installed (Debian: apt-get install chromium)");
+        assumeTrue(Chromium.isInstalled(), Chromium.MISSING);
         Kvctl shared = SharedCluster.take();
         Kvctl.Running ui = shared.start("ui", "--share", "127.0.0.1");
         await().atMost(PATIENCE).until(() -> Files.readAllLines(ui.out()).size() == 2);
@@ -187,7 +188,7 @@ final class PictureIT {
     @Tag("alone")
     @Test
     void aNodesOwnPageShowsWhatItSees() throws Exception {
-        assumeTrue(LivePage.browser() != null, "no browser is installed (Debian: apt-get install chromium)");
+        assumeTrue(Chromium.isInstalled(), Chromium.MISSING);
         // With such elections the leader is the same to the end.
         Path topology = Files.writeString(temp.resolve("steady.yaml"), """
                 cluster: demo
@@ -233,7 +234,7 @@ final class PictureIT {
     @Tag("alone")
     @Test
     void thePageAgreesWithStatusWhileNodesAreKilledPausedAndCutOff() throws Exception {
-        assumeTrue(LivePage.browser() != null, "no browser is installed (Debian: apt-get install chromium)");
+        assumeTrue(Chromium.isInstalled(), Chromium.MISSING);
         kvctl.up("--nodes", "3", "--groups", "1");
         Kvctl.Running ui = kvctl.start("ui");
         await().atMost(PATIENCE).until(() -> Files.size(ui.out()) > 0);

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import kvctl.Chromium;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -30,7 +31,7 @@ final class ReadmePictureIT {
 
     @BeforeEach
     void takeAHome() throws Exception {
-        assumeTrue(LivePage.browser() != null, "no browser is installed (Debian: apt-get install chromium)");
+        assumeTrue(Chromium.isInstalled(), Chromium.MISSING);
         kvctl = new Kvctl(temp.resolve("home"));
     }
 

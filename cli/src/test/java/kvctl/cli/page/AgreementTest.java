@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.ObjIntConsumer;
+import kvctl.Chromium;
 import kvctl.cli.TestConsole;
 import kvctl.cli.launch.LivePage;
 import kvctl.cli.live.Moment;
@@ -107,7 +108,7 @@ final class AgreementTest {
     @BeforeAll
     static void openThePage(@TempDir Path temp) throws Exception {
         server = new PageServer(new InetSocketAddress("127.0.0.1", 0), VIEWERS, Map.of(), List::of);
-        if (LivePage.browser() != null) {
+        if (Chromium.isInstalled()) {
             page = LivePage.open(Files.createDirectory(temp.resolve("profile")), server.address());
         }
     }
@@ -160,7 +161,7 @@ final class AgreementTest {
         assertThat(leader).as("check").isEqualTo(moment.leader(1) == 0 ? null : "n" + moment.leader(1));
         assertThat(leader != null).as("it leads until it notices").isEqualTo(state.spare >= 0 || afterMs < SETTLED_MS);
         assertThat(view.isHealthy()).as("wait healthy: %s", view.unhealthy()).isEqualTo(state == State.HEALTHY);
-        assumeTrue(page != null, "no browser is installed (Debian: apt-get install chromium)");
+        assumeTrue(page != null, Chromium.MISSING);
         await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
             VIEWERS.show(moment, List.of());
             assertThat(page.ask("document.getElementById('state')?.textContent"))
