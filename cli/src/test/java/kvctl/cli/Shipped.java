@@ -36,9 +36,7 @@ public final class Shipped {
                     StandardOpenOption.WRITE)) {
                 lock.lock(); // The tests of several processes want them at the same time.
                 Map<String, String> setting = Map.of("XDG_CACHE_HOME", CACHE.toString());
-                Path last = new StartArchive(setting, COMMAND).data(); // Setup makes it after the others.
-                if (!Files.exists(last)
-                        || Files.getLastModifiedTime(last).compareTo(Files.getLastModifiedTime(COMMAND)) <= 0) {
+                if (!new StartArchive(setting, COMMAND).isComplete()) {
                     setUp(setting);
                 }
             } catch (IOException | InterruptedException e) {

@@ -99,6 +99,11 @@ public final class StartArchive {
         return isNewer(node()) ? Optional.of("-XX:SharedArchiveFile=" + node()) : Optional.empty();
     }
 
+    /** All three are there, and were made for this jar. */
+    public boolean isComplete() {
+        return isNewer(data()) && isNewer(command()) && isNewer(node());
+    }
+
     private boolean isNewer(Path file) {
         try {
             return Files.getLastModifiedTime(file).compareTo(Files.getLastModifiedTime(jar)) > 0;
@@ -115,7 +120,7 @@ public final class StartArchive {
      */
     public boolean buildLater() {
         Path tried = dir.resolve("tried-" + System.getProperty("java.version"));
-        if (isNewer(data()) && isNewer(command()) && isNewer(node()) || isNewer(tried)) {
+        if (isComplete() || isNewer(tried)) {
             return false;
         }
         try {
