@@ -38,12 +38,12 @@ record Safe(ClusterView before, ClusterView now) {
 
     /** Looks until that holds or the time is over. Who is busy gets more time by and by, up to that of a request. */
     static Safe await(Shell shell, Look look, long limitMs, Predicate<Safe> isEnough) {
-        long endNs = System.nanoTime() + limitMs * 1_000_000;
+        long endNs = shell.time().nowNs() + limitMs * 1_000_000;
         long nodeMs = ClusterView.NODE_MS;
         long pauseMs = PAUSE_MS;
         ClusterView first = look.at(nodeMs);
         Safe safe = new Safe(first, first);
-        while (!isEnough.test(safe) && System.nanoTime() - endNs < 0) {
+        while (!isEnough.test(safe) && shell.time().nowNs() - endNs < 0) {
             shell.pause(pauseMs);
             pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS);
             nodeMs = Math.max(nodeMs, Math.min(4 * nodeMs, shell.settings().requestMs()));

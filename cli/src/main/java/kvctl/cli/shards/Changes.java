@@ -133,7 +133,7 @@ final class Changes {
 
     /** Waits until every group has the replicas that it is to have, and all of them vote. */
     private static void awaitReplicas(Shell shell) {
-        long startNs = System.nanoTime();
+        long startNs = shell.time().nowNs();
         int left = -1;
         while (left != 0) {
             int before = left;
@@ -143,7 +143,8 @@ final class Changes {
                         + " data to other nodes");
             }
         }
-        shell.note("All replicas are in place after " + Durations.text((System.nanoTime() - startNs) / 1_000_000));
+        shell.note("All replicas are in place after "
+                + Durations.text((shell.time().nowNs() - startNs) / 1_000_000));
     }
 
     /** A row for each group whose nodes change; what becomes of the controller is in the line below. */

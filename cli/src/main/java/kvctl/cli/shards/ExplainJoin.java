@@ -53,7 +53,7 @@ final class ExplainJoin implements Callable<Integer> {
         travels.clear();
         Change.Join join = new Join(shell).groups(words);
         Majorities.require(shell, join, 0);
-        startNs = System.nanoTime();
+        startNs = shell.time().nowNs();
         Response.Reconfigured change = shell.connection().reconfigure("join " + String.join(" ", words), join, 0);
         long decidedMs = sinceMs();
         List<Configuration.Move> moves = change.before().movesTo(change.after());
@@ -63,7 +63,7 @@ final class ExplainJoin implements Callable<Integer> {
     }
 
     private long sinceMs() {
-        return (System.nanoTime() - startNs) / 1_000_000;
+        return (shell.time().nowNs() - startNs) / 1_000_000;
     }
 
     private void watch(List<Configuration.Move> moves) {

@@ -40,13 +40,13 @@ public final class Migrations implements Callable<Integer> {
     public Integer call() {
         ShardsView view = shell.connection().ask(ShardsView::ask);
         Map<Integer, Long> before = view.copied();
-        long startNs = System.nanoTime();
+        long startNs = shell.time().nowNs();
         boolean moves = !before.isEmpty() && !view.map().steering().paused();
         if (moves) {
             shell.pause(BETWEEN_MS);
             view = shell.connection().ask(ShardsView::ask);
         }
-        double seconds = (System.nanoTime() - startNs) / 1e9;
+        double seconds = (shell.time().nowNs() - startNs) / 1e9;
         ShardMap map = view.map();
         try (Rows rows = rows()) {
             for (int shard = 0; shard < map.movingTo().length; shard++) {

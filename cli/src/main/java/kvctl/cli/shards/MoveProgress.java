@@ -37,9 +37,9 @@ final class MoveProgress {
     private final boolean inPlace;
     private final long number;
     private final List<Configuration.Move> moves;
-    private final long startNs = System.nanoTime();
+    private final long startNs;
     private final Map<Integer, Long> copied = new HashMap<>();
-    private long copiedNs = startNs;
+    private long copiedNs;
     private double bytesPerS;
     private boolean drawn;
     private String said = "";
@@ -49,6 +49,8 @@ final class MoveProgress {
 
     MoveProgress(Shell shell, Response.Reconfigured change) {
         this.shell = shell;
+        this.startNs = shell.time().nowNs();
+        this.copiedNs = startNs;
         this.console = shell.console();
         this.inPlace = console.errIsTty() && !"dumb".equals(console.env().get("TERM"));
         this.number = change.after().number();
@@ -67,7 +69,7 @@ final class MoveProgress {
             }
             return left == 0;
         });
-        String time = Durations.text((System.nanoTime() - startNs) / 1_000_000);
+        String time = Durations.text((shell.time().nowNs() - startNs) / 1_000_000);
         say(Changes.shards(moves.size()) + " moved in " + time);
     }
 
@@ -120,9 +122,9 @@ final class MoveProgress {
     private void tellWhyNothingMoves(int done) {
         if (done != doneBefore) {
             doneBefore = done;
-            wentOnNs = System.nanoTime();
+            wentOnNs = shell.time().nowNs();
         }
-        if (isToldWhy || System.nanoTime() - wentOnNs < PATIENCE_MS * 1_000_000) {
+        if (isToldWhy || shell.time().nowNs() - wentOnNs < PATIENCE_MS * 1_000_000) {
             return;
         }
         ShardsView view = shell.connection().ask(ShardsView::ask);
@@ -142,7 +144,7 @@ final class MoveProgress {
 
     /** What has arrived since the last looks; a shard that is through is not counted any more. */
     private void rate(ShardsView view) {
-        long nowNs = System.nanoTime();
+        long nowNs = shell.time().nowNs();
         Map<Integer, Long> now = view.copied();
         long bytes = 0;
         for (var shard : now.entrySet()) {

@@ -55,12 +55,12 @@ final class ReadmeIT {
 
     /** Lines that take long, by how they begin, and who runs them: unless all is to run, they are only read here. */
     private static final Map<String, String> ELSEWHERE = Map.of(
-            "kvctl -f examples/faults/isolate-leader.kv", "FaultScriptsIT",
+            "kvctl -f examples/faults/isolate-leader.kv", "SimulatedScriptsTest, and FaultScriptsIT in long rounds",
             "kvctl check run", "CheckIT",
             "kvctl verify ReElection", "VerifyIT",
-            "kvctl lesson minority", "LessonIT",
+            "kvctl lesson minority", "PlaybackTest, and LessonIT in long rounds",
             "kvctl demo", "ConsistencyIT",
-            "kvctl bench", "BenchIT",
+            "kvctl bench", "BenchTest and BenchIT",
             "kvctl cluster restart", "RollingRestartIT",
             "kvctl checkpoint restore", "CheckpointIT");
 

@@ -1,0 +1,104 @@
+package kvctl.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.random.RandomGenerator;
+import kvctl.cli.options.NodeSelector;
+import kvctl.cli.options.Places;
+import kvctl.cli.shell.Settings;
+import kvctl.cli.shell.Shell;
+import kvctl.cli.words.Tokenizer;
+import kvctl.cluster.SimulatedCluster;
+import kvctl.protocol.ShardMap;
+import picocli.CommandLine;
+
+/**
+ * The real commands on a {@link SimulatedCluster}: the same seed and the same lines are the same run. Only the verbs for processes
+ * are done here; commands that start threads, such as {@code check} and {@code top}, need real time.
+ */
+public final class SimulatedShell implements AutoCloseable {
+    private static final List<String> OF_PROCESSES = List.of("kill", "start", "restart", "pause", "resume");
+    private static final CommandLine TREE =
+            new Commands(new Shell(new TestConsole().console(), Settings.of(Map.of()))).tree();
+
+    private final TestConsole kv = new TestConsole();
+    private final SimulatedCluster cluster;
+    private final RandomGenerator dice;
+    private final Shell shell;
+    private final Commands commands;
+
+    /** What a command did. */
+    public record Ran(String line, int code, String out, String err) {
+        public Ran succeeds() {
+            return fails(0);
+        }
+
+        public Ran fails(int expected) {
+            assertThat(code).as("%s%n%s%n%s", line, out, err).isEqualTo(expected);
+            return this;
+        }
+    }
+
+    /** @param nodes the controller and the group g1 are on the first three */
+    public SimulatedShell(long seed, int nodes, Path home) {
+        cluster = new SimulatedCluster(seed, nodes, 3);
+        dice = new SplittableRandom(seed);
+        kv.env.put("KVCTL_HOME", home.toString());
+        ShardMap.Node first = cluster.map().nodes().get(0);
+        shell = new Shell(kv.console(), Settings.of(kv.env).withCluster(first.host() + ":" + first.port()), cluster);
+        commands = new Commands(shell);
+    }
+
+    public SimulatedCluster cluster() {
+        return cluster;
+    }
+
+    public Ran run(String line) {
+        List<String> words = List.of(Tokenizer.split(line).words());
+        kv.outBytes.reset();
+        kv.errBytes.reset();
+        int code = 0;
+        if (OF_PROCESSES.contains(words.get(0))) {
+            doToProcesses(words.get(0), words.subList(1, words.size()));
+        } else {
+            code = commands.run(seeded(words));
+        }
+        shell.console().flush();
+        return new Ran(line, code, kv.out(), kv.err());
+    }
+
+    /** A command that would draw a seed gets one from the dice. */
+    private String[] seeded(List<String> words) {
+        List<String> all = new ArrayList<>(words);
+        boolean draws = TREE.getSubcommands().get(words.get(0)).getCommandSpec().findOption("--seed") != null;
+        if (draws && !words.contains("--seed")) {
+            all.addAll(List.of("--seed", Integer.toString(dice.nextInt(1_000))));
+        }
+        return all.toArray(String[]::new);
+    }
+
+    private void doToProcesses(String verb, List<String> chosen) {
+        shell.begin();
+        List<String> nodes = new NodeSelector(new Places(shell), dice).select(chosen);
+        switch (verb) {
+            case "kill" -> cluster.kill(nodes);
+            case "start" -> cluster.start(nodes);
+            case "pause" -> cluster.pause(nodes);
+            case "resume" -> cluster.resume(nodes);
+            default -> {
+                cluster.kill(nodes);
+                cluster.start(nodes);
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        shell.close();
+    }
+}
