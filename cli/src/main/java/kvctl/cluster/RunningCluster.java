@@ -58,7 +58,7 @@ public final class RunningCluster extends Time.Real implements Cluster, AutoClos
 
     @Override
     public KvClient client(String place, long timeoutMs) {
-        return connector.connect(map.nodeId(place), timeoutMs);
+        return connector.connect(place == null ? 0 : map.nodeId(place), timeoutMs);
     }
 
     @Override

@@ -19,10 +19,15 @@ import picocli.CommandLine;
 
 /**
  * The real commands on a {@link SimulatedCluster}: the same seed and the same lines are the same run. Only the verbs for processes
- * are done here; commands that start threads, such as {@code check} and {@code top}, need real time.
+ * are done here.
  */
 public final class SimulatedShell implements AutoCloseable {
     private static final List<String> OF_PROCESSES = List.of("kill", "start", "restart", "pause", "resume");
+
+    /** They start threads, or dial real sockets. */
+    private static final List<String> OF_REAL_TIME = List.of(
+            "check", "demo", "doctor", "lesson", "nemesis", "repl", "top", "ui", "verify", "--rate", "--report");
+
     private static final CommandLine TREE =
             new Commands(new Shell(new TestConsole().console(), Settings.of(Map.of()))).tree();
 
@@ -60,6 +65,7 @@ public final class SimulatedShell implements AutoCloseable {
 
     public Ran run(String line) {
         List<String> words = List.of(Tokenizer.split(line).words());
+        assertThat(words).as("words that work on virtual time").doesNotContainAnyElementsOf(OF_REAL_TIME);
         kv.outBytes.reset();
         kv.errBytes.reset();
         int code = 0;

@@ -51,8 +51,7 @@ public final class SimulatedCluster implements Cluster {
         map = topology.shardMap();
         looking = cluster.client();
         faults = new ClusterFaults(looking.kv(), map, this);
-        cluster.onDiskFailure(stopped -> {}); // A process stays down until somebody starts it.
-        cluster.startAll();
+        cluster.obeyCommands().startAll();
         cluster.await("leaders", () -> cluster.leader(1) != 0 && cluster.leader(ShardMap.CONTROLLER) != 0, LIMIT_MS);
     }
 
@@ -79,7 +78,9 @@ public final class SimulatedCluster implements Cluster {
 
     @Override
     public KvClient client(String place, long timeoutMs) {
-        return cluster.clientTimeout(timeoutMs).clientAt(map.nodeId(place)).kv();
+        return cluster.clientTimeout(timeoutMs)
+                .clientAt(place == null ? 0 : map.nodeId(place))
+                .kv();
     }
 
     // --- time ---

@@ -73,14 +73,14 @@ public record ShardMap(
         return "node " + nodeId;
     }
 
-    /** The id of the node with that name; 0 if there is none. */
+    /** The id of the node with that name. @throws IllegalArgumentException if there is none */
     public int nodeId(String name) {
         for (Node node : nodes) {
             if (node.name().equals(name)) {
                 return node.nodeId();
             }
         }
-        return 0;
+        throw new IllegalArgumentException("There is no node " + name + ".");
     }
 
     /** Null: there is no such group. */

@@ -28,6 +28,10 @@ public abstract class SimProcess {
     private final int nodeId;
     private final String name;
     private final ArrayDeque<LongConsumer> inbox = new ArrayDeque<>();
+
+    /** What became due beside the loop while the process stood still. */
+    private final ArrayDeque<Runnable> overdue = new ArrayDeque<>();
+
     private Phase phase = Phase.DOWN;
     private boolean paused;
     /** The rest of a turn whose disk was ready while the process stood still. */
@@ -130,6 +134,7 @@ public abstract class SimProcess {
         paused = false;
         due = null;
         inbox.clear();
+        overdue.clear();
         wakeAtUs = Long.MAX_VALUE;
         note(what, 2);
     }
@@ -143,6 +148,9 @@ public abstract class SimProcess {
     public final void resume() {
         paused = false;
         note("resume", 4);
+        while (!overdue.isEmpty()) {
+            overdue.remove().run();
+        }
         if (due != null) {
             Runnable rest = due;
             due = null;
@@ -154,6 +162,18 @@ public abstract class SimProcess {
 
     private void note(String what, int code) {
         simulation.trace().note(simulation.nowUs(), nodeId, code, () -> name + " " + what);
+    }
+
+    /** Does something beside the loop, as another thread would, after so long on its clock: not in a pause, and not after its end. */
+    protected final void beside(long ms, Runnable task) {
+        int started = incarnation;
+        simulation.after(simulatedUs(nowMs() + ms) - simulation.nowUs(), () -> {
+            if (started == incarnation && paused) {
+                overdue.add(task);
+            } else if (started == incarnation && up()) {
+                task.run();
+            }
+        });
     }
 
     // --- the loop ---

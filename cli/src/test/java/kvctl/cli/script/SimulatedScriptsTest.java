@@ -1,10 +1,10 @@
 package kvctl.cli.script;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.stream.Stream;
 import kvctl.cli.SimulatedShell;
 import kvctl.cli.words.CommandReader;
@@ -56,8 +56,13 @@ final class SimulatedScriptsTest {
         "kill all"
     })
     void aWriteFailsAfter(String fault) {
-        assertThatThrownBy(() -> run("put a 1\n" + fault + "\nsleep 2s\nput a 2 --timeout 2s", 1))
-                .hasMessageContaining("line 4: ");
+        try (SimulatedShell kvctl = new SimulatedShell(1, 3, home)) {
+            List.of("put a 1", fault, "sleep 2s")
+                    .forEach(line -> kvctl.run(line).succeeds());
+
+            kvctl.run("expect-error NO_QUORUM,UNKNOWN_OUTCOME,UNREACHABLE put a 2 --timeout 2s")
+                    .succeeds();
+        }
     }
 
     @Test
@@ -69,6 +74,31 @@ final class SimulatedScriptsTest {
                 heal
                 put a 2 --timeout 5s
                 start all
+                """, 1);
+    }
+
+    @Test
+    void aClientBehindALinkThatIsCutOneWayIsHeardAndHearsNothing() {
+        run("""
+                transfer g1 n1
+                client at n2
+                put a 1
+                cut n1>n2
+                expect-error UNKNOWN_OUTCOME put a 2 --timeout 100ms
+                heal
+                expect get a 2
+                """, 1);
+    }
+
+    @Test
+    void aNodeWhoseDiskHangsIsHealedAfterAPause() {
+        run("""
+                disk n1 slow 60s
+                put a 1
+                pause n1
+                expect-error UNREACHABLE heal --timeout 1s
+                resume n1
+                wait healthy --timeout 3s
                 """, 1);
     }
 

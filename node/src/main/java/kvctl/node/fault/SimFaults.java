@@ -7,7 +7,6 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import kvctl.node.core.ReplicaClock;
-import kvctl.protocol.Fault;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
@@ -25,7 +24,7 @@ public final class SimFaults {
     private final Map<Integer, Way> toNodes = new TreeMap<>();
     private final List<Way> holding = new ArrayList<>();
 
-    /** Null until a fault bends the clock. */
+    /** Null: the replicas have the clock of the process. */
     private ReplicaClock clock;
 
     private long sleptMs;
@@ -54,16 +53,7 @@ public final class SimFaults {
     }
 
     public void answer(Request.OfFaults request, Consumer<Response> reply) {
-        if (clock == null
-                && request instanceof Request.InjectFault inject
-                && inject.rules().stream().anyMatch(SimFaults::bendsClock)) {
-            clock = new ReplicaClock(host.nowMs(), 0, faults::clock);
-        }
         door.answer(request, reply);
-    }
-
-    private static boolean bendsClock(Fault rule) {
-        return rule instanceof Fault.ClockJump || rule instanceof Fault.ClockRate;
     }
 
     // --- links ---
@@ -119,6 +109,11 @@ public final class SimFaults {
     }
 
     // --- the clock ---
+
+    /** The replicas get the clock that they have in a real node: faults bend it, and it leaves out a standstill. */
+    public void useReplicaClock() {
+        clock = new ReplicaClock(host.nowMs(), 0, faults::clock);
+    }
 
     /** The time that the replicas are given. */
     public long replicaMs() {

@@ -229,8 +229,18 @@ public final class KvCluster {
     }
 
     /** The reaction to a process that ended by an injected fault of its disk; else it is started again at once. */
-    public void onDiskFailure(Consumer<? super SimServer> reaction) {
+    void onDiskFailure(Consumer<? super SimServer> reaction) {
         onDiskFailure = reaction;
+    }
+
+    /**
+     * Makes the nodes such as commands expect: they obey requests about faults, their replicas have the clock of a real node, and one
+     * whose disk fails stays down. Before they start.
+     */
+    public KvCluster obeyCommands() {
+        servers.values().forEach(SimServer::obeyCommands);
+        onDiskFailure = stopped -> {};
+        return this;
     }
 
     /** Keeps the trace as text. */

@@ -8,7 +8,6 @@ import java.util.SortedMap;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.random.RandomGenerator;
 import kvctl.node.access.KnownPeers;
@@ -22,7 +21,6 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Request;
-import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.Message;
 import kvctl.sim.SimProcess;
@@ -77,7 +75,6 @@ public final class SimServer extends SimProcess {
             StorageConfig.DEFAULT.dropRowsPerCommit(),
             256 << 10);
 
-    private final Simulation simulation;
     private final Topology topology;
     private final Pace pace;
     private final Topology.Node self;
@@ -96,6 +93,7 @@ public final class SimServer extends SimProcess {
     /** Those that commands have made; they end with the process. */
     private SimFaults faults;
 
+    private boolean obeysCommands;
     private boolean isDiskFilled;
 
     /** The disk is writing what this turn saves. */
@@ -116,7 +114,6 @@ public final class SimServer extends SimProcess {
 
     SimServer(Topology topology, int nodeId, Pace pace, Simulation simulation, Sender sender, Watcher watcher) {
         super(simulation, nodeId, "n" + nodeId);
-        this.simulation = simulation;
         this.topology = topology;
         this.pace = pace;
         this.self = topology.node(nodeId);
@@ -155,6 +152,9 @@ public final class SimServer extends SimProcess {
     public void start() {
         begin();
         faults = new SimFaults(self.id(), self.name(), topology.nodes().size(), new Host());
+        if (obeysCommands) {
+            faults.useReplicaClock();
+        }
         obeyFullDisk();
         guarded(() -> {
             Identity identity = new Identity(topology.cluster(), self.name(), self.id());
@@ -274,18 +274,21 @@ public final class SimServer extends SimProcess {
         }
     }
 
-    /** A client's request; it goes the way of a request that came by the network. */
+    /**
+     * A client's request; it goes the way of a request that came by the network. One about faults does not wait for the loop, so a
+     * node whose disk hangs can be healed.
+     */
     void take(PendingRequest pending) {
-        execute(nowMs -> core.take(pending, nowMs(), nowMs));
+        if (obeysCommands && pending.request() instanceof Request.OfFaults request) {
+            beside(0, () -> faults.answer(request, pending::answer));
+        } else {
+            execute(nowMs -> core.take(pending, nowMs(), nowMs));
+        }
     }
 
-    /** A request about faults does not wait for the loop, so a node whose disk hangs can be healed. */
-    void take(Request.OfFaults request, Consumer<Response> reply) {
-        if (paused()) {
-            execute(nowMs -> faults.answer(request, reply));
-        } else {
-            faults.answer(request, reply);
-        }
+    /** From its next start on; see {@link KvCluster#obeyCommands}. */
+    void obeyCommands() {
+        obeysCommands = true;
     }
 
     /** Of the process that runs, or ran last. */
@@ -439,10 +442,8 @@ public final class SimServer extends SimProcess {
         isDiskFilled = freeBytes == 0;
     }
 
-    /** One life of the process, as its faults see it. */
+    /** The process, as its faults see it. */
     private final class Host implements SimFaults.Host {
-        private final int life = incarnation();
-
         @Override
         public long nowMs() {
             return SimServer.this.nowMs();
@@ -450,11 +451,7 @@ public final class SimServer extends SimProcess {
 
         @Override
         public void later(long ms, Runnable task) {
-            simulation.after(ms * 1000, () -> {
-                if (up() && life == incarnation()) {
-                    task.run();
-                }
-            });
+            beside(ms, task);
         }
 
         @Override

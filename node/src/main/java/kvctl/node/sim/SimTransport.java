@@ -13,7 +13,6 @@ import kvctl.node.fault.SimFaults;
 import kvctl.protocol.Frame;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
-import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.sim.LinkFaults;
 import kvctl.sim.Simulation;
@@ -172,19 +171,11 @@ final class SimTransport implements Transport {
                     long deadlineMs = server.nowMs() + ask.timeLeftMs();
                     pass(
                             requests,
-                            () -> take(new PendingRequest(
+                            () -> server.take(new PendingRequest(
                                     this, ask.correlationId(), ask.request(), deadlineMs, FRAME_BYTES)));
                 }
             });
             return true;
-        }
-
-        private void take(PendingRequest pending) {
-            if (pending.request() instanceof Request.OfFaults request) {
-                server.take(request, response -> answer(pending, response));
-            } else {
-                server.take(pending);
-            }
         }
 
         private static void pass(SimFaults.Way way, Runnable onward) {
@@ -240,39 +231,40 @@ final class SimTransport implements Transport {
         }
 
         private void toServer(Runnable arrival) {
-            if (!passes()) {
+            if (!passes(true)) {
                 return;
             }
             toServerUs = Math.max(toServerUs, simulation.nowUs() + delayUs());
             simulation.after(toServerUs - simulation.nowUs(), () -> {
-                if (!broken && reaches()) {
+                if (!broken && reaches(true)) {
                     arrival.run();
                 }
             });
         }
 
         private void toClient(Runnable arrival) {
-            if (!passes()) {
+            if (!passes(false)) {
                 return;
             }
             toClientUs = Math.max(toClientUs, simulation.nowUs() + delayUs());
             simulation.after(toClientUs - simulation.nowUs(), () -> {
-                if (!closed && !stopped && reaches()) {
+                if (!closed && !stopped && reaches(false)) {
                     call(arrival);
                 }
             });
         }
 
-        private boolean isCut() {
+        /** @param isToServer which direction is meant */
+        private boolean isCut(boolean isToServer) {
             if (place == 0 || !server.up()) {
                 return unreachable.contains(server.nodeId());
             }
             Faults inForce = server.faults().inForce();
-            return inForce.cutFrom(place) || inForce.cutTo(place);
+            return isToServer ? inForce.cutFrom(place) : inForce.cutTo(place);
         }
 
-        private boolean reaches() {
-            if (!isCut()) {
+        private boolean reaches(boolean isToServer) {
+            if (!isCut(isToServer)) {
                 return true;
             }
             breakOff();
@@ -280,11 +272,11 @@ final class SimTransport implements Transport {
         }
 
         /** Whether a frame sent now arrives; if not, nothing arrives on this connection any more. */
-        private boolean passes() {
+        private boolean passes(boolean isToServer) {
             if (broken || closed) {
                 return false;
             }
-            if (isCut() || links.nextDouble() < faults.loss()) {
+            if (isCut(isToServer) || links.nextDouble() < faults.loss()) {
                 breakOff();
                 return false;
             }
