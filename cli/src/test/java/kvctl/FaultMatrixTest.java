@@ -15,6 +15,7 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 import kvctl.TestSources.TestMethod;
 import kvctl.cli.cases.SimulatedCase;
+import kvctl.cli.script.FaultScript;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -26,7 +27,6 @@ class FaultMatrixTest {
     /** Can only grow. */
     private static final int IN_PROCESSES = 20;
 
-    private static final Path SCRIPTS = TestSources.ROOT.resolve("examples/faults");
     private static final int REASON_CHARS = 30;
 
     /** @param lines words by what stands before them: sim, case, nodes, process, script; or text: holds, none, later */
@@ -49,7 +49,10 @@ class FaultMatrixTest {
         }
 
         boolean isInProcesses() {
-            return !words("process").isEmpty() || !words("script").isEmpty();
+            return !words("process").isEmpty()
+                    || words("script").stream()
+                            .map(FaultScript::named)
+                            .anyMatch(FaultScript::meetsProcessesInEveryBuild);
         }
     }
 
@@ -107,7 +110,7 @@ class FaultMatrixTest {
     }
 
     private static TreeSet<String> scriptsThatAreThere() throws IOException {
-        try (Stream<Path> files = Files.list(SCRIPTS)) {
+        try (Stream<Path> files = Files.list(FaultScript.FOLDER)) {
             TreeSet<String> names = new TreeSet<>();
             files.forEach(file -> names.add(file.getFileName().toString()));
             return names;

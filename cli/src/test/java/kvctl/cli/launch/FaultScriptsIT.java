@@ -18,11 +18,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/**
- * Rows of the fault matrix, each as a script that people can run, one after the other on the same cluster. Those that
- * {@code SimulatedScriptsTest} runs in every build are run here in long rounds.
- */
-@ClassBudget.Costs(seconds = 50, because = "it runs every script of examples/faults")
+/** Rows of the fault matrix, each as a script that people can run, one after the other on the same cluster. */
+@ClassBudget.Costs(seconds = 50, because = "it runs half of the scripts of examples/faults, and all in long rounds")
 final class FaultScriptsIT {
     @TempDir
     static Path temp;
@@ -74,6 +71,6 @@ final class FaultScriptsIT {
     }
 
     static Stream<FaultScript> scripts() throws IOException {
-        return FaultScript.all().stream().filter(script -> Rounds.LONG || script.needsProcesses());
+        return FaultScript.all().stream().filter(script -> Rounds.LONG || script.meetsProcessesInEveryBuild());
     }
 }

@@ -18,7 +18,17 @@ public record FaultScript(Path file) {
     private static final Set<String> OF_PROCESSES =
             Set.of("damaged-disk.kv", "wiped-disk.kv", "lease.kv", "rolling-restart.kv", "overload.kv");
 
-    static FaultScript named(String name) {
+    /** Nothing else shows their rows of the fault matrix on processes. */
+    private static final Set<String> ALONE_IN_THEIR_ROW = Set.of(
+            "bridge.kv",
+            "failing-disk.kv",
+            "flapping.kv",
+            "slow-disk.kv",
+            "slow-reader.kv",
+            "snapshot.kv",
+            "suspend.kv");
+
+    public static FaultScript named(String name) {
         return new FaultScript(FOLDER.resolve(name));
     }
 
@@ -31,7 +41,12 @@ public record FaultScript(Path file) {
         }
     }
 
-    public boolean needsProcesses() {
+    /** The others meet processes in long rounds. */
+    public boolean meetsProcessesInEveryBuild() {
+        return needsProcesses() || ALONE_IN_THEIR_ROW.contains(toString());
+    }
+
+    boolean needsProcesses() {
         return OF_PROCESSES.contains(toString());
     }
 
