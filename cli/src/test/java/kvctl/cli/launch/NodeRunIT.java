@@ -91,6 +91,27 @@ final class NodeRunIT {
         }
     }
 
+    @Test
+    void aNodeListensWhereItIsToldToAndTellsClientsSo() throws Exception {
+        String address = "127.0.0.1:" + (kvctl.basePort() + 1);
+        kvctl.inside("n1", List.of(), Map.of("KVCTL_TOPOLOGY", topology(1), "KVCTL_NODE", "n1"))
+                .start(
+                        "node",
+                        "run",
+                        "--data",
+                        temp.resolve("n1/data").toString(),
+                        "--listen",
+                        address,
+                        "--advertise",
+                        address);
+
+        try (KvClient client = Kvctl.client(kvctl.basePort() + 1)) {
+            client.put("k", "1");
+
+            assertThat(client.await(client.mapAsync()).nodes().get(0).port()).isEqualTo(kvctl.basePort() + 1);
+        }
+    }
+
     /** What a replica says of the leader once all three nodes say the same. */
     private static NodeSight.Replica led(KvClient client) {
         return await().atMost(60, TimeUnit.SECONDS)

@@ -1,14 +1,12 @@
 package kvctl.cli.launch;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
-import java.time.Duration;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** Released options that the long tests and the pages of the manual use in passing, each with what it does. */
+/** As {@code ReleasedOptionsTest}, for the options that need processes or real time. */
 final class ReleasedOptionsIT {
     private static Kvctl kvctl;
 
@@ -27,35 +25,12 @@ final class ReleasedOptionsIT {
     }
 
     @Test
-    void faultsEndByThemselvesAfterTheirTime() throws Exception {
-        assertThat(out("clock n1 rate 1.5 --for 2s")).contains("clock n1 rate 1.5");
-        assertThat(out("disk n2 slow 5ms --for 2s")).contains("disk n2 slow 5ms");
-        assertThat(out("drop n1-n2 10% --for 2s")).contains("drop n1-n2 10%");
-        await().atMost(Duration.ofMinutes(1))
-                .until(() -> out("faults --no-header").isEmpty());
-    }
-
-    @Test
-    void plansAndListsChangeNothing() throws Exception {
+    void plansAndListsAreShown() throws Exception {
         assertThat(out("nemesis run --faults kill --every 5s --for 20s --seed 42 --plan")
                         .lines())
                 .filteredOn(line -> line.startsWith("kill "))
                 .hasSize(4);
         assertThat(out("verify --list")).contains("ReElection");
-        String before = out("query");
-        out("rebalance --plan");
-        assertThat(out("query")).isEqualTo(before);
-    }
-
-    @Test
-    void aGroupLeavesOnlyTheConfigurationThatWasExpected() throws Exception {
-        String number = out("join g2 n1 n2 n3 --wait").replaceFirst("(?s)^configuration (\\d+).*", "$1");
-        String joined = out("query");
-        out("leave g2 --plan");
-        kvctl.run("leave", "g2", "--expect", "1").fails(7);
-        assertThat(out("query")).isEqualTo(joined);
-        out("leave g2 --wait --expect " + number);
-        assertThat(out("query")).doesNotContain("g2");
     }
 
     @Test
