@@ -14,9 +14,6 @@ public final class SimulatedCase {
     /** Three groups of three, and the controller and g1 beside them. */
     private static final int NODES_FOR_MOVES = 12;
 
-    /** A simulated client whose link was cut has lost its connection, and learns late that it may have another one. */
-    private static final double PATIENCE = 2;
-
     private SimulatedCase() {}
 
     /** @param fullName suite and name */
@@ -41,7 +38,7 @@ public final class SimulatedCase {
         boolean moves = scenario.needs().powers().contains(Needs.Power.MOVES);
         SimulatedCluster cluster = new SimulatedCluster(seed, moves ? NODES_FOR_MOVES : servers, servers);
         CaseNotes journal = new CaseNotes(step -> {}, cluster::nowNs);
-        Lab lab = new Lab(cluster, journal, new Lab.Options(seed, seed, false, PATIENCE), () -> false);
+        Lab lab = new Lab(cluster, journal, new Lab.Options(seed, seed, false, 1), () -> false);
         Tidy tidy = new Tidy(lab);
         lab.begin(scenario);
         try {

@@ -457,6 +457,7 @@ public final class SimServer extends SimProcess {
         @Override
         public void obey() {
             obeyFullDisk();
+            List.copyOf(connections).forEach(SimTransport.Connection::obey);
         }
 
         @Override

@@ -143,6 +143,9 @@ final class SimTransport implements Transport {
         private boolean broken;
         private boolean willLearn;
 
+        /** A cut has swallowed a frame. */
+        private boolean spoiled;
+
         /** @param place node beside which the client counts as being; 0: none */
         Connection(SimServer server, int place, Listener listener) {
             this.server = server;
@@ -254,17 +257,38 @@ final class SimTransport implements Transport {
             });
         }
 
-        /** @param isToServer which direction is meant */
+        /** A fault cuts that direction. As at a real node, the client hears nothing of it until it is healed. */
         private boolean isCut(boolean isToServer) {
             if (place == 0 || !server.up()) {
-                return unreachable.contains(server.nodeId());
+                return false;
             }
             Faults inForce = server.faults().inForce();
             return isToServer ? inForce.cutFrom(place) : inForce.cutTo(place);
         }
 
+        private boolean isSwallowed(boolean isToServer) {
+            boolean isCut = isCut(isToServer);
+            if (isCut && !spoiled) {
+                spoiled = true;
+                server.closed(this);
+                server.opened(this); // Also if it was its hello.
+            }
+            return isCut;
+        }
+
+        /** The faults of the server have changed. */
+        void obey() {
+            if (spoiled && !isCut(true) && !isCut(false)) {
+                server.closed(this);
+                lost();
+            }
+        }
+
         private boolean reaches(boolean isToServer) {
-            if (!isCut(isToServer)) {
+            if (isSwallowed(isToServer)) {
+                return false;
+            }
+            if (!unreachable.contains(server.nodeId())) {
                 return true;
             }
             breakOff();
@@ -273,10 +297,10 @@ final class SimTransport implements Transport {
 
         /** Whether a frame sent now arrives; if not, nothing arrives on this connection any more. */
         private boolean passes(boolean isToServer) {
-            if (broken || closed) {
+            if (broken || closed || isSwallowed(isToServer)) {
                 return false;
             }
-            if (isCut(isToServer) || links.nextDouble() < faults.loss()) {
+            if (unreachable.contains(server.nodeId()) || links.nextDouble() < faults.loss()) {
                 breakOff();
                 return false;
             }
