@@ -378,6 +378,9 @@ final class Nodes {
         node.failedMs = transport.nowMs();
         node.problem = reason;
         node.problemKind = kind;
+        if (kind != Transport.Closed.SILENT) {
+            node.suspectUntilMs = Long.MIN_VALUE; // The silence was that connection's; the next one may work at once.
+        }
         List<Call> parked = new ArrayList<>(node.parked);
         List<Call.Attempt> open = new ArrayList<>(node.open.values());
         node.parked.clear();

@@ -145,6 +145,21 @@ class MovingShardTest {
         assertThat(net.nowMs - startMs).isLessThan(30);
     }
 
+    /** As after a cut that is healed, or a paused node that is killed and started again. */
+    @Test
+    void aSilentLeaderIsAskedAgainAsSoonAsItHasClosedItsConnection() {
+        connectToAll();
+        net.node(1).paused = true;
+        CompletableFuture<Result> put = client.putAsync(b("k"), b("1"));
+        net.runUntil(() -> false, 600);
+        net.node(1).paused = false;
+        net.cut(net.node(1));
+        long startMs = net.nowMs;
+
+        assertThat(net.result(put).node()).isEqualTo("n1");
+        assertThat(net.nowMs - startMs).isLessThan(ClientConfig.RECONNECT_MS + ClientConfig.BACKOFF_MAX_MS);
+    }
+
     @Test
     void aMoveThatEndsIsNoticedWhileCallsWait() {
         cluster.startMove(shard, 2);
