@@ -404,14 +404,14 @@ final class CommandsTest extends AtFakeNode {
 
     @Test
     void everyCommandHasHelpWithExamplesFirst() {
-        Shell shell = new Shell(kv.console(), Settings.of(Map.of()));
-        for (String name : new Commands(shell).tree().getSubcommands().keySet()) {
+        Commands commands = new Commands(new Shell(new TestConsole().console(), Settings.of(Map.of())));
+        for (String name : commands.tree().getSubcommands().keySet()) {
             assertThat(kv.run(name, "--help")).as(name).isZero();
             assertThat(kv.out())
                     .as(name)
                     .contains("\nExamples:\n")
                     .containsSubsequence("Examples:", "Usage: kvctl " + name);
-            assertThat(kv.run("help", name)).as(name).isZero();
+            assertThat(commands.run("help", name)).as(name).isZero(); // These make the whole tree once.
         }
         assertError(2, "Unknown command 'pit'. Did you mean 'put'?", "help", "pit");
     }
