@@ -1,6 +1,5 @@
 package kvctl.cluster;
 
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -9,7 +8,6 @@ import kvctl.client.KvClient;
 import kvctl.cluster.RunningFaults.Answer;
 import kvctl.cluster.RunningFaults.Question;
 import kvctl.cluster.view.Time;
-import kvctl.protocol.FaultStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -47,22 +45,15 @@ final class ClusterFaults {
 
     /** The id behind all that are in force, as {@code kvctl} gives them. */
     private String nextId() {
-        nodes.inForce().stream()
-                .map(FaultStatus::id)
-                .filter(id -> id.matches("f[0-9]{1,8}"))
-                .forEach(id -> lastFault = Math.max(lastFault, Integer.parseInt(id.substring(1))));
+        nodes.inForce().forEach(fault -> lastFault = Math.max(lastFault, RunningFaults.number(fault.id())));
         return "f" + ++lastFault;
     }
 
     private List<Answer> ask(List<Question> questions) {
-        List<CompletableFuture<Answer>> asked = new ArrayList<>();
-        for (Question question : questions) {
-            asked.add(client.faultsAsync(map.nodeId(question.node()), question.request(), ASK_MS)
-                    .handle((response, error) ->
-                            new Answer(question.node(), response, error == null ? null : KvClient.failure(error))));
-        }
-        time.join(CompletableFuture.allOf(asked.toArray(CompletableFuture<?>[]::new)));
-        return asked.stream().map(CompletableFuture::join).toList();
+        CompletableFuture<List<Answer>> answers = RunningFaults.answers(
+                questions, each -> client.faultsAsync(map.nodeId(each.node()), each.request(), ASK_MS));
+        time.join(answers);
+        return answers.join();
     }
 
     private void pause(long ms) {

@@ -6,8 +6,11 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.function.LongConsumer;
 import java.util.stream.Stream;
+import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
@@ -20,7 +23,6 @@ import kvctl.text.UserException;
 
 /** Tells running nodes to break their links, disks and clocks, and proves that cut links let nothing through. */
 public final class RunningFaults {
-
     /** A probe that has not come by then does not come: on this machine it takes a millisecond. */
     private static final long PROBE_MS = 250;
 
@@ -68,6 +70,24 @@ public final class RunningFaults {
         this.map = map;
         this.asker = asker;
         this.pause = pause;
+    }
+
+    /** Sends all questions at once, for an {@link Asker}. It never fails: a failure is that node's answer. */
+    public static CompletableFuture<List<Answer>> answers(
+            List<Question> questions, Function<Question, CompletableFuture<Response>> send) {
+        List<CompletableFuture<Answer>> asked = new ArrayList<>();
+        for (Question question : questions) {
+            asked.add(send.apply(question)
+                    .handle((response, error) ->
+                            new Answer(question.node(), response, error == null ? null : KvClient.failure(error))));
+        }
+        return CompletableFuture.allOf(asked.toArray(CompletableFuture<?>[]::new))
+                .thenApply(done -> asked.stream().map(CompletableFuture::join).toList());
+    }
+
+    /** The number in an id that kvctl has given, such as f3; 0 for ids that others have given. */
+    public static int number(String id) {
+        return id.matches("f[0-9]{1,8}") ? Integer.parseInt(id.substring(1)) : 0;
     }
 
     int id(String node) {

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.concurrent.ThreadLocalRandom;
 import kvctl.cli.shell.Shell;
 import kvctl.cli.shell.Target;
+import kvctl.cluster.RunningFaults;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Home;
 
@@ -22,8 +23,10 @@ final class FaultIds {
 
     /** @param known what the nodes say that answer */
     static String next(Shell shell, FaultList known) {
-        int last =
-                known.items().stream().mapToInt(item -> number(item.id())).max().orElse(0);
+        int last = known.items().stream()
+                .mapToInt(item -> RunningFaults.number(item.id()))
+                .max()
+                .orElse(0);
         Path file = file(shell);
         if (!known.paused().isEmpty()) {
             last = file == null ? last + ThreadLocalRandom.current().nextInt(DRAWN_FROM) : Math.max(last, kept(file));
@@ -38,12 +41,7 @@ final class FaultIds {
     /** A fault of that id was in force lately, and has ended. */
     static boolean wasGiven(Shell shell, String id) {
         Path file = file(shell);
-        return number(id) > 0 && file != null && number(id) <= kept(file);
-    }
-
-    /** 0 for ids that others have given. */
-    private static int number(String id) {
-        return id.matches("f[0-9]{1,8}") ? Integer.parseInt(id.substring(1)) : 0;
+        return RunningFaults.number(id) > 0 && file != null && RunningFaults.number(id) <= kept(file);
     }
 
     /** Null if the cluster is not of this machine. */
@@ -58,7 +56,7 @@ final class FaultIds {
 
     private static int kept(Path file) {
         try {
-            return number(Files.readString(file).strip());
+            return RunningFaults.number(Files.readString(file).strip());
         } catch (IOException e) {
             return 0;
         }

@@ -1,11 +1,8 @@
 package kvctl.cli.options;
 
-import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import kvctl.cli.shell.Connection;
 import kvctl.cli.shell.Shell;
-import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.cluster.RunningFaults;
 import kvctl.cluster.RunningFaults.Answer;
@@ -89,15 +86,8 @@ public final class Places implements NodeSelector.Nodes {
 
     /** Asks nodes, all at the same time; the answers are in the order of the questions. */
     public List<Answer> ask(List<Question> questions) {
-        List<CompletableFuture<Answer>> asked = new ArrayList<>();
-        for (Question question : questions) {
-            asked.add(connection
-                    .faults(id(question.node()), question.request(), limitMs(question.node()))
-                    .handle((response, error) ->
-                            new Answer(question.node(), response, error == null ? null : KvClient.failure(error))));
-        }
-        List<Answer> answers = connection.await(CompletableFuture.allOf(asked.toArray(CompletableFuture<?>[]::new))
-                .thenApply(done -> asked.stream().map(CompletableFuture::join).toList()));
+        List<Answer> answers = connection.await(RunningFaults.answers(
+                questions, each -> connection.faults(id(each.node()), each.request(), limitMs(each.node()))));
         for (Answer answer : answers) {
             if (answer.problem() != null && answer.problem().code() == KvException.Code.FORBIDDEN) {
                 throw answer.problem(); // Whoever may not ask one node may not ask the others.
