@@ -8,8 +8,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import kvctl.client.KvClient;
-import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Survey;
+import kvctl.cluster.view.Time;
 import kvctl.node.sim.KvCluster;
 import kvctl.node.sim.ShardSwarm;
 import kvctl.node.sim.SimServer;
@@ -92,7 +92,7 @@ public final class SimulatedCluster implements Cluster {
 
     @Override
     public boolean await(CompletableFuture<?> end, long ms) {
-        if (ms == Poll.FOREVER_MS) {
+        if (ms == Time.FOREVER_MS) {
             cluster.await("answer", end::isDone, LIMIT_MS);
             return true;
         }

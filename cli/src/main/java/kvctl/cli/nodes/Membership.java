@@ -15,7 +15,7 @@ import kvctl.cluster.local.Home;
 import kvctl.cluster.local.Recorded;
 import kvctl.cluster.process.Fleet;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.Poll;
+import kvctl.cluster.view.Time;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.protocol.Change;
@@ -96,7 +96,7 @@ final class Membership {
 
     /** The map as the controller has it: with an older one a node that is there would pass for one that is gone. */
     static ShardMap decidedMap(Shell shell) {
-        return shell.connection().decidedMap(Poll.FOREVER_MS);
+        return shell.connection().decidedMap(Time.FOREVER_MS);
     }
 
     static boolean isMember(Shell shell, String name) {
@@ -174,7 +174,7 @@ final class Membership {
         Response.Reconfigured done = shell.connection().reconfigure(what, new Change.Spread(without), 0);
         shell.note(done.why());
         boolean isTold = false;
-        while (shell.connection().awaitReplicas(isTold ? Poll.FOREVER_MS : LOOK_MS, left -> left == 0) > 0) {
+        while (shell.connection().awaitReplicas(isTold ? Time.FOREVER_MS : LOOK_MS, left -> left == 0) > 0) {
             isTold = tellSilent(shell);
         }
     }

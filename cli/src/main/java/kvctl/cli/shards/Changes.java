@@ -10,7 +10,7 @@ import kvctl.cli.shell.Connection;
 import kvctl.cli.shell.Shell;
 import kvctl.cli.status.ShardsView;
 import kvctl.cli.words.Words;
-import kvctl.cluster.view.Poll;
+import kvctl.cluster.view.Time;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
@@ -137,7 +137,7 @@ final class Changes {
         int left = -1;
         while (left != 0) {
             int before = left;
-            left = shell.connection().awaitReplicas(Poll.FOREVER_MS, now -> now != before);
+            left = shell.connection().awaitReplicas(Time.FOREVER_MS, now -> now != before);
             if (left > 0) {
                 shell.note(Words.count(left, "group") + (left == 1 ? " still copies" : " still copy")
                         + " data to other nodes");

@@ -10,7 +10,7 @@ import kvctl.cli.print.Console;
 import kvctl.cli.shell.Connection;
 import kvctl.cli.shell.Shell;
 import kvctl.cli.status.ShardsView;
-import kvctl.cluster.view.Poll;
+import kvctl.cluster.view.Time;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -77,7 +77,7 @@ final class MoveProgress {
     static void await(Shell shell, long everyMs, Supplier<Boolean> isDone) {
         try {
             shell.poll(
-                    Poll.FOREVER_MS,
+                    Time.FOREVER_MS,
                     everyMs,
                     () -> shell.retry(SILENCE_MS, everyMs, Connection::mayPass, last -> isDone.get()));
         } catch (Shell.Cancelled e) {

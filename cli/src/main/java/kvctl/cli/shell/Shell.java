@@ -272,7 +272,7 @@ public final class Shell implements AutoCloseable {
             if (cancelled) {
                 throw new Cancelled();
             }
-            time().await(mine, Poll.FOREVER_MS);
+            time().await(mine, Time.FOREVER_MS);
             return mine.get();
         } catch (CancellationException e) {
             throw new Cancelled();

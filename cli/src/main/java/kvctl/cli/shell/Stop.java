@@ -3,11 +3,9 @@ package kvctl.cli.shell;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import kvctl.cluster.view.Poll;
+import kvctl.cluster.view.Time;
 import kvctl.text.ExitCode;
 import org.jline.utils.Signals;
 
@@ -58,15 +56,13 @@ public final class Stop implements AutoCloseable {
 
     /** Waits until the future is done, in whatever way. @return false if the time is over first, or somebody asked to stop */
     public boolean await(CompletableFuture<?> future, long ms) {
-        long startNs = System.nanoTime();
-        for (long leftMs = ms; leftMs > 0 && !isAsked(); leftMs = ms - (System.nanoTime() - startNs) / 1_000_000) {
+        Time time = shell.time();
+        long startNs = time.nowNs();
+        for (long leftMs = ms; leftMs > 0 && !isAsked(); leftMs = ms - (time.nowNs() - startNs) / 1_000_000) {
             try {
-                future.get(Math.min(leftMs, STEP_MS), TimeUnit.MILLISECONDS);
-                return true;
-            } catch (ExecutionException e) {
-                return true;
-            } catch (TimeoutException e) {
-                // Time for another look.
+                if (time.await(future, Math.min(leftMs, STEP_MS))) {
+                    return true;
+                }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 return false;

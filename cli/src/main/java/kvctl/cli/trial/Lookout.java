@@ -1,6 +1,7 @@
 package kvctl.cli.trial;
 
 import kvctl.cluster.view.Poll;
+import kvctl.cluster.view.Time;
 
 /** Looks at a cluster again and again beside a load, on a thread of its own, until it is asked what happened. */
 public final class Lookout implements AutoCloseable {
@@ -18,7 +19,7 @@ public final class Lookout implements AutoCloseable {
     }
 
     private void look() {
-        Poll.until(Poll.FOREVER_MS, LOOK_MS, () -> {
+        Poll.until(Time.FOREVER_MS, LOOK_MS, () -> {
             if (!ended) { // Who has ended it may have closed the cluster, too.
                 watch.saw(subject.look());
             }

@@ -19,6 +19,7 @@ import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Survey;
+import kvctl.cluster.view.Time;
 import kvctl.node.NodeMain;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.FaultStatus;
@@ -149,7 +150,7 @@ public final class Boot {
             }
             return false;
         };
-        return Poll.until(Poll.FOREVER_MS, STEP_MS, () -> cancelled.getAsBoolean() || look.look())
+        return Poll.until(Time.FOREVER_MS, STEP_MS, () -> cancelled.getAsBoolean() || look.look())
                 && !cancelled.getAsBoolean();
     }
 

@@ -9,6 +9,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.view.Poll;
+import kvctl.cluster.view.Time;
 
 /** Notices what happens to the nodes of a cluster, whoever does it. Looks at a few small files four times a second. */
 public final class NodeWatch {
@@ -37,7 +38,7 @@ public final class NodeWatch {
     }
 
     private void run() {
-        Poll.until(Poll.FOREVER_MS, STEP_MS, () -> {
+        Poll.until(Time.FOREVER_MS, STEP_MS, () -> {
             known.replaceAll(this::look);
             return ended;
         });

@@ -13,6 +13,7 @@ import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.Recorded;
 import kvctl.cluster.local.StageDir;
 import kvctl.cluster.view.Poll;
+import kvctl.cluster.view.Time;
 import kvctl.node.NodeMain;
 import kvctl.node.access.Access;
 import kvctl.node.ported.PortedPrograms;
@@ -57,7 +58,7 @@ public final class StageMain {
         NodeMain.prepareForPrograms();
         StageMain main = new StageMain(new ClusterDir(Path.of(args[0])));
         Runtime.getRuntime().addShutdownHook(new Thread(main::end, "stage-exit"));
-        Poll.until(Poll.FOREVER_MS, STEP_MS, main::step);
+        Poll.until(Time.FOREVER_MS, STEP_MS, main::step);
         System.exit(0);
     }
 

@@ -5,9 +5,6 @@ import java.util.function.Predicate;
 
 /** Waiting for what nobody tells, and can only be looked for. */
 public final class Poll {
-    /** For a wait that ends with what is waited for. */
-    public static final long FOREVER_MS = Long.MAX_VALUE;
-
     private Poll() {}
 
     /** What may be there by now. */

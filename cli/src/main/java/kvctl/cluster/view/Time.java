@@ -7,6 +7,9 @@ import java.util.concurrent.TimeoutException;
 
 /** The time of a cluster. Code that neither sleeps nor reads another clock also works where this time is virtual. */
 public interface Time {
+    /** For a wait that ends with what is waited for. */
+    long FOREVER_MS = Long.MAX_VALUE;
+
     /** The time of this machine. */
     Time REAL = new Real();
 
@@ -24,7 +27,7 @@ public interface Time {
         boolean isInterrupted = false;
         while (!end.isDone()) {
             try {
-                await(end, Poll.FOREVER_MS);
+                await(end, FOREVER_MS);
             } catch (InterruptedException e) {
                 isInterrupted = true;
             }

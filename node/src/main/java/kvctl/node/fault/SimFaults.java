@@ -12,7 +12,7 @@ import kvctl.protocol.Response;
 
 /**
  * The faults of one simulated process. Commands make them as in a real node, at a {@link FaultDoor}, and the same rules and dice
- * enforce them. Until a fault is made, nothing here changes a run.
+ * enforce them.
  */
 public final class SimFaults {
     /** The process, whose clock and timers are virtual. */
