@@ -94,7 +94,7 @@
               <goal>compile</goal>
             </goals>
             <configuration>
-              <mainClass>kvctl.cli.browser.BrowserMain</mainClass>
+              <mainClass>kvctl.cli.ui.browser.BrowserMain</mainClass>
               <targetDirectory>${project.build.directory}/browser</targetDirectory>
               <targetFileName>core.js</targetFileName>
               <jsModuleType>ES2015</jsModuleType>
@@ -211,7 +211,7 @@
                   <arg file="${project.build.directory}/browser/core.js"/>
                   <arg file="${project.build.directory}/raft.html"/>
                 </exec>
-                <copy file="${project.build.directory}/raft.html" todir="${project.build.outputDirectory}/kvctl/cli/page"/>
+                <copy file="${project.build.directory}/raft.html" todir="${project.build.outputDirectory}/kvctl/cli/ui/web"/>
               </target>
             </configuration>
           </execution>

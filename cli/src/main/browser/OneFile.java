@@ -16,10 +16,10 @@ import java.util.zip.GZIPOutputStream;
  * the module: {@code java OneFile.java CORE.js OUT.html}.
  */
 final class OneFile {
-    private static final Path PAGE = Path.of("src/main/resources/kvctl/cli/page");
+    private static final Path PAGE = Path.of("src/main/resources/kvctl/cli/ui/web");
     private static final Path PICTURE = Path.of("../node/src/main/resources/kvctl/node/http/picture");
     private static final Path OWN = Path.of("src/main/browser");
-    private static final Path LESSONS = Path.of("src/main/resources/kvctl/cli/lesson/lessons.txt");
+    private static final Path LESSONS = Path.of("src/main/resources/kvctl/cli/ui/lesson/lessons.txt");
     private static final int MOST_BYTES = 600_000;
 
     private static final String HEAD = """

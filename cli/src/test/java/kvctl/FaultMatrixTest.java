@@ -14,8 +14,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import kvctl.TestSources.TestMethod;
-import kvctl.cli.cases.SimulatedCase;
-import kvctl.cli.script.FaultScript;
+import kvctl.cli.command.script.FaultScript;
+import kvctl.cli.verify.suite.SimulatedCase;
 import org.junit.jupiter.api.Test;
 
 /**

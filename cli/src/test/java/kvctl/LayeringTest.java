@@ -9,20 +9,19 @@ import static com.tngtech.archunit.lang.conditions.ArchPredicates.are;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noMethods;
+import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.AccessTarget;
 import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
-import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.core.importer.Location;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
-import java.util.Arrays;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -45,31 +44,14 @@ final class LayeringTest {
         "kvctl.raft..",
         "kvctl.sim..",
         "kvctl.node.core..",
-        "kvctl.node.moves..",
-        "kvctl.node.notes..",
+        "kvctl.node.migration..",
+        "kvctl.node.control..",
         "kvctl.node.controller..",
-        "kvctl.node.kv..",
-        "kvctl.node.commands.."
+        "kvctl.node.kv.."
     };
 
     private static final String REPLAY = "the same seed must give the same run, byte for byte: time and chance are"
             + " arguments, effects are return values";
-
-    /** From top to bottom. All other packages of cli are subjects: commands that belong together. */
-    private static final String[] SHARED_IN_CLI = {
-        "kvctl.cli.lesson..",
-        "kvctl.cli.nodes..",
-        "kvctl.cli.launch..",
-        "kvctl.cli.cases..",
-        "kvctl.cli.lab..",
-        "kvctl.cli.trial..",
-        "kvctl.cli.status..",
-        "kvctl.cli.live..",
-        "kvctl.cli.options..",
-        "kvctl.cli.shell..",
-        "kvctl.cli.print..",
-        "kvctl.cli.words.."
-    };
 
     private static final String NETTY = "io.netty..";
     private static final String JACKSON = "com.fasterxml..";
@@ -198,11 +180,10 @@ final class LayeringTest {
             .onlyDependOnClassesThat()
             .resideInAnyPackage(
                     "kvctl.node.core..",
-                    "kvctl.node.moves..",
-                    "kvctl.node.notes..",
+                    "kvctl.node.migration..",
+                    "kvctl.node.control..",
                     "kvctl.node.controller..",
                     "kvctl.node.kv..",
-                    "kvctl.node.commands..",
                     "kvctl.node.topology..",
                     "kvctl.storage..",
                     "kvctl.raft..",
@@ -211,7 +192,7 @@ final class LayeringTest {
             .because("what a node decides runs in the simulator as it is, where there is no process and no network");
 
     @ArchTest
-    static final ArchRule packagesOfNodeHaveNoCycles = slices().matching("kvctl.node.(*)..")
+    static final ArchRule packagesOfNodeHaveNoCycles = slices().matching("kvctl.node.(**)")
             .should()
             .beFreeOfCycles()
             .because("a request falls from the socket to the disk, and each step is understood without those above it");
@@ -274,26 +255,31 @@ final class LayeringTest {
                     + " needs of it, it is given");
 
     @ArchTest
-    static final ArchRule subjectsOfCliDoNotKnowEachOther = slices().matching("kvctl.cli.(*)..")
-            .should()
-            .notDependOnEachOther()
-            .ignoreDependency(DescribedPredicate.alwaysTrue(), resideInAnyPackage(SHARED_IN_CLI))
-            .because("a package of commands is read and changed by itself; what two of them need is a subject of its"
-                    + " own, below them");
+    static final ArchRule cliIsLayered = layeredArchitecture()
+            .consideringOnlyDependenciesInLayers()
+            .layer("core")
+            .definedBy("kvctl.cli.core..")
+            .layer("command")
+            .definedBy("kvctl.cli.command..")
+            .layer("verify")
+            .definedBy("kvctl.cli.verify..")
+            .layer("ui")
+            .definedBy("kvctl.cli.ui..")
+            .whereLayer("core")
+            .mayNotAccessAnyLayer()
+            .whereLayer("command")
+            .mayOnlyAccessLayers("core")
+            .whereLayer("verify")
+            .mayOnlyAccessLayers("core")
+            .whereLayer("ui")
+            .mayOnlyAccessLayers("core", "command")
+            .because("each group of packages must be understandable without the groups above it");
 
     @ArchTest
-    static void sharedPartsOfCliKnowOnlyThoseBelowThem(JavaClasses all) {
-        for (int i = 1; i < SHARED_IN_CLI.length; i++) {
-            noClasses()
-                    .that()
-                    .resideInAPackage(SHARED_IN_CLI[i])
-                    .should()
-                    .dependOnClassesThat()
-                    .resideInAnyPackage(Arrays.copyOf(SHARED_IN_CLI, i))
-                    .because("what every command uses must be understood without any of them, from the bottom up")
-                    .check(all);
-        }
-    }
+    static final ArchRule packagesOfCliHaveNoCycles = slices().matching("kvctl.cli.(**)")
+            .should()
+            .beFreeOfCycles()
+            .because("packages that depend on each other cannot be read or changed separately");
 
     @ArchTest
     static final ArchRule raftDoesNotKnowProtocol = noClasses()

@@ -2,15 +2,15 @@ package kvctl.cli;
 
 import java.util.Locale;
 import java.util.concurrent.Callable;
-import kvctl.cli.data.Get;
-import kvctl.cli.data.Incr;
-import kvctl.cli.nodes.NodeRunCommand;
-import kvctl.cli.print.Console;
-import kvctl.cli.print.Tty;
-import kvctl.cli.shell.Settings;
-import kvctl.cli.shell.Shell;
-import kvctl.cli.shell.Write;
-import kvctl.cli.words.Tokenizer;
+import kvctl.cli.command.data.Get;
+import kvctl.cli.command.data.Incr;
+import kvctl.cli.command.node.NodeRunCommand;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Tty;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Write;
+import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 

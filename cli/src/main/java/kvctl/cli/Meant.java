@@ -6,10 +6,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.function.Predicate;
-import kvctl.cli.prompt.Backslash;
-import kvctl.cli.shell.Shell;
-import kvctl.cli.words.CommandTable;
-import kvctl.cli.words.Words;
+import kvctl.cli.command.repl.Backslash;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.Words;
 import picocli.CommandLine.Model.CommandSpec;
 
 /**

@@ -1,7 +1,7 @@
 package kvctl.cli;
 
 import java.util.Map;
-import kvctl.cli.shell.Shell;
+import kvctl.cli.core.shell.Shell;
 
 /** What {@code help} says of words that are no command: the prompt, and some that glossary.md explains. */
 final class Topic {

@@ -1,8 +1,8 @@
 package kvctl.cli;
 
 import java.util.concurrent.Callable;
-import kvctl.cli.print.Json;
-import kvctl.cli.shell.Shell;
+import kvctl.cli.core.output.Json;
+import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Build;
 import picocli.CommandLine.Command;
 

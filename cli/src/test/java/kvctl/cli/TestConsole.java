@@ -5,7 +5,7 @@ import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
-import kvctl.cli.print.Console;
+import kvctl.cli.core.output.Console;
 
 /** Streams in memory, and what came out of them. */
 public final class TestConsole {

@@ -3,8 +3,8 @@ package kvctl.fuzz;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.stream.Collectors;
-import kvctl.cli.words.Tokenizer;
-import kvctl.cli.words.Words;
+import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.cli.core.syntax.Words;
 
 /** Command lines: whatever is typed is split or refused at a place, and quoted words come back. */
 public final class TokenizerTarget {

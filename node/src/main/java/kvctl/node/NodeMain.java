@@ -5,7 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.Security;
 import java.util.Optional;
-import kvctl.node.access.Exposure;
+import kvctl.node.auth.Exposure;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.storage.StorageException;
@@ -64,7 +64,7 @@ public final class NodeMain {
         return OK;
     }
 
-    /** For a process that runs a {@link kvctl.node.stage.ProgramStage} in place of a node; its log goes to standard output. */
+    /** For a process that runs a {@link kvctl.node.external.ProgramStage} in place of a node; its log goes to standard output. */
     public static void prepareForPrograms() {
         spareNettysStart();
         NodeLog.open(null);

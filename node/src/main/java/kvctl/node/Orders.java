@@ -2,7 +2,7 @@ package kvctl.node;
 
 import java.nio.file.Path;
 import java.util.List;
-import kvctl.node.access.Access;
+import kvctl.node.auth.Access;
 import kvctl.node.topology.Topology;
 import kvctl.text.Tokens;
 

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.nio.file.Path;
-import kvctl.node.access.Access;
+import kvctl.node.auth.Access;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.Test;
 

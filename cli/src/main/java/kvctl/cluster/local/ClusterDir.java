@@ -20,7 +20,7 @@ import java.util.Optional;
 import java.util.Properties;
 import java.util.stream.Stream;
 import kvctl.client.Credentials;
-import kvctl.node.access.Access;
+import kvctl.node.auth.Access;
 import kvctl.text.ExitCode;
 import kvctl.text.SavedText;
 import kvctl.text.SmallFile;

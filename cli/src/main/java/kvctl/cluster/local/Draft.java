@@ -16,7 +16,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import kvctl.node.notes.Room;
+import kvctl.node.control.Room;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.SizeText;
 import kvctl.text.ExitCode;

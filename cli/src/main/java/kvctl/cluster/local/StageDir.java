@@ -13,7 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import kvctl.node.stage.Remark;
+import kvctl.node.external.Remark;
 
 /**
  * The files of the process that runs the programs of a cluster. Only a cluster of programs has them:
@@ -24,8 +24,8 @@ import kvctl.node.stage.Remark;
  *                          NODE.start           asks it to start the node; it deletes the file when it has
  *                          NODE.exit            pid and exit code of the node's last process that has ended
  *                          checks               number of the last check
- *                          messages-N.tsv       {@link kvctl.node.stage.MessageLog}
- *                          ports.properties     {@link kvctl.node.ported.ProgramPorts}
+ *                          messages-N.tsv       {@link kvctl.node.external.MessageLog}
+ *                          ports.properties     {@link kvctl.node.external.tcp.ProgramPorts}
  *                          remarks.tsv          {@link Remark}
  * </pre>
  */

@@ -14,7 +14,7 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.node.stage.LoggedMessage;
+import kvctl.node.external.LoggedMessage;
 import kvctl.node.topology.Topology;
 
 /**

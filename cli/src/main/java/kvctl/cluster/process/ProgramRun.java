@@ -17,9 +17,9 @@ import java.util.stream.Stream;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.StageDir;
-import kvctl.node.stage.Actor;
-import kvctl.node.stage.ProgramStage;
-import kvctl.node.stage.Remark;
+import kvctl.node.external.Actor;
+import kvctl.node.external.ProgramStage;
+import kvctl.node.external.Remark;
 import kvctl.node.topology.Topology;
 
 /**

@@ -16,10 +16,10 @@ import kvctl.cluster.local.StageDir;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Time;
 import kvctl.node.NodeMain;
-import kvctl.node.access.Access;
-import kvctl.node.ported.PortedPrograms;
-import kvctl.node.ported.ProgramPorts;
-import kvctl.node.stage.ProgramStage;
+import kvctl.node.auth.Access;
+import kvctl.node.external.ProgramStage;
+import kvctl.node.external.tcp.PortedPrograms;
+import kvctl.node.external.tcp.ProgramPorts;
 import kvctl.node.topology.Topology;
 
 /**

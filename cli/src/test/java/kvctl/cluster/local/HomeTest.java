@@ -12,8 +12,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import kvctl.cli.TestConsole;
-import kvctl.cli.shell.Settings;
-import kvctl.cli.shell.Shell;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 

@@ -7,7 +7,7 @@ import io.netty.buffer.Unpooled;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import kvctl.node.drafts.Verb;
+import kvctl.node.resp.command.Verb;
 
 /** What is understood of a connection's bytes before anything is done; for {@code kvctl.fuzz}, here to get at it. */
 public final class RespCommands {

@@ -6,7 +6,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
-import kvctl.node.notes.Room;
+import kvctl.node.control.Room;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;

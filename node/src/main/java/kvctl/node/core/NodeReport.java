@@ -4,10 +4,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
-import kvctl.node.commands.CommandText;
 import kvctl.node.kv.KvMachine;
 import kvctl.node.kv.ShardState;
-import kvctl.node.moves.Migrator;
+import kvctl.node.kv.command.CommandText;
+import kvctl.node.migration.Migrator;
 import kvctl.protocol.EntryText;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.NodeStatus;
@@ -127,12 +127,12 @@ final class NodeReport {
         return ports.facts().get().version();
     }
 
-    /** See {@link kvctl.node.notes.Notes#older}. */
+    /** See {@link kvctl.node.control.Notes#older}. */
     String older(int version, boolean isThere) {
         return ports.links().older(version, isThere);
     }
 
-    /** See {@link kvctl.node.notes.Notes#allNodesSupport}. */
+    /** See {@link kvctl.node.control.Notes#allNodesSupport}. */
     boolean allNodesSupport(int version) {
         return ports.links().allNodesSupport(version);
     }

@@ -1,7 +1,7 @@
 package kvctl.node.core;
 
-import kvctl.node.commands.UpgradeCommand;
 import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.command.UpgradeCommand;
 import kvctl.protocol.Hello;
 
 /**

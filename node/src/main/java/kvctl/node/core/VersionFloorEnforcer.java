@@ -2,8 +2,8 @@ package kvctl.node.core;
 
 import java.util.HashSet;
 import java.util.Set;
-import kvctl.node.commands.VersionFloorCommand;
 import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.command.VersionFloorCommand;
 import kvctl.raft.Turn;
 import kvctl.raft.Waiter;
 

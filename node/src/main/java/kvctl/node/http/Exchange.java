@@ -29,7 +29,7 @@ import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
-import kvctl.node.access.Access;
+import kvctl.node.auth.Access;
 import kvctl.node.loop.RealClock;
 import kvctl.node.net.ChunkedContent;
 import kvctl.node.net.Doorway;

@@ -2,7 +2,7 @@ package kvctl.node.kv;
 
 import java.util.ArrayList;
 import java.util.List;
-import kvctl.node.commands.ShardChunk;
+import kvctl.node.kv.command.ShardChunk;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.KeyEvent;

@@ -1,7 +1,7 @@
 package kvctl.node.kv;
 
 import java.util.Arrays;
-import kvctl.node.commands.ShardChunk;
+import kvctl.node.kv.command.ShardChunk;
 import kvctl.protocol.BytesWriter;
 import kvctl.storage.Tables;
 

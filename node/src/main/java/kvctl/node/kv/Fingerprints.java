@@ -2,9 +2,9 @@ package kvctl.node.kv;
 
 import com.dynatrace.hash4j.hashing.HashStream64;
 import com.dynatrace.hash4j.hashing.Hashing;
-import kvctl.node.commands.Once;
-import kvctl.node.commands.TxnCommand;
-import kvctl.node.commands.WriteCommand;
+import kvctl.node.kv.command.Once;
+import kvctl.node.kv.command.TxnCommand;
+import kvctl.node.kv.command.WriteCommand;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Txn;

@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import kvctl.node.commands.RestoreCommand;
+import kvctl.node.kv.command.RestoreCommand;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Response;
 import kvctl.raft.Invariant;

@@ -2,7 +2,7 @@ package kvctl.node.kv;
 
 import java.util.ArrayList;
 import java.util.List;
-import kvctl.node.commands.TickCommand;
+import kvctl.node.kv.command.TickCommand;
 
 /** The times of a group's shards at one moment, as a replica counts them; for its leader, who stamps entries with them. */
 public final class ShardClocks {

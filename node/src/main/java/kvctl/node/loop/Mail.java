@@ -1,6 +1,6 @@
 package kvctl.node.loop;
 
-import kvctl.node.notes.Note;
+import kvctl.node.control.Note;
 import kvctl.raft.Message;
 
 /**

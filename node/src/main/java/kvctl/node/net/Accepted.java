@@ -6,7 +6,7 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.handler.ssl.SslHandler;
 import java.util.concurrent.atomic.AtomicInteger;
-import kvctl.node.access.Access;
+import kvctl.node.auth.Access;
 import kvctl.node.core.PendingRequest;
 import kvctl.node.fault.Gate;
 import kvctl.node.loop.RealClock;

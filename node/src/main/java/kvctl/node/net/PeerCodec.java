@@ -2,9 +2,9 @@ package kvctl.node.net;
 
 import java.util.ArrayList;
 import java.util.List;
+import kvctl.node.control.Note;
+import kvctl.node.control.NoteCodec;
 import kvctl.node.loop.Mail;
-import kvctl.node.notes.Note;
-import kvctl.node.notes.NoteCodec;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;

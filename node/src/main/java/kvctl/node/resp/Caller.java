@@ -2,9 +2,9 @@ package kvctl.node.resp;
 
 import io.netty.channel.Channel;
 import java.util.concurrent.atomic.AtomicLong;
-import kvctl.node.access.Access;
-import kvctl.node.drafts.Reply;
-import kvctl.node.drafts.Verb;
+import kvctl.node.auth.Access;
+import kvctl.node.resp.command.Reply;
+import kvctl.node.resp.command.Verb;
 
 /** The client of one connection, as it has introduced itself. */
 final class Caller {

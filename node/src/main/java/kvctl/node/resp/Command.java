@@ -1,7 +1,7 @@
 package kvctl.node.resp;
 
-import kvctl.node.drafts.Key;
-import kvctl.node.drafts.Verb;
+import kvctl.node.resp.command.Key;
+import kvctl.node.resp.command.Verb;
 
 /**
  * A parsed command with a valid number of arguments.

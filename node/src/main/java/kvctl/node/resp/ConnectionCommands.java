@@ -2,10 +2,10 @@ package kvctl.node.resp;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import kvctl.node.access.Access;
-import kvctl.node.drafts.Reply;
-import kvctl.node.drafts.Verb;
+import kvctl.node.auth.Access;
 import kvctl.node.net.Doorway;
+import kvctl.node.resp.command.Reply;
+import kvctl.node.resp.command.Verb;
 
 /** Commands by which a client introduces itself. */
 final class ConnectionCommands {

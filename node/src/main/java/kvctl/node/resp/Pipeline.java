@@ -18,13 +18,13 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import kvctl.client.KvClient;
-import kvctl.node.access.Access;
-import kvctl.node.drafts.Reply;
-import kvctl.node.drafts.RespWriter;
-import kvctl.node.drafts.Verb;
+import kvctl.node.auth.Access;
 import kvctl.node.loop.RealClock;
 import kvctl.node.net.ChunkedContent;
 import kvctl.node.net.Doorway;
+import kvctl.node.resp.command.Reply;
+import kvctl.node.resp.command.RespWriter;
+import kvctl.node.resp.command.Verb;
 
 /**
  * Executes the commands of one connection so that they take effect in the order sent (HAZARDS E13). A command starts when the

@@ -15,9 +15,9 @@ import java.util.function.IntConsumer;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Result;
-import kvctl.node.drafts.Drafting;
-import kvctl.node.drafts.Key;
-import kvctl.node.drafts.Reply;
+import kvctl.node.resp.command.Drafting;
+import kvctl.node.resp.command.Key;
+import kvctl.node.resp.command.Reply;
 import kvctl.protocol.Response;
 
 /**

@@ -2,9 +2,9 @@ package kvctl.node.sim;
 
 import java.util.List;
 import java.util.random.RandomGenerator;
+import kvctl.node.control.Note;
 import kvctl.node.loop.Mail;
 import kvctl.node.net.PeerCodec;
-import kvctl.node.notes.Note;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;

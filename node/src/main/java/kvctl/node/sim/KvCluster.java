@@ -17,7 +17,7 @@ import kvctl.client.KvException;
 import kvctl.node.core.Core;
 import kvctl.node.kv.KvMachine;
 import kvctl.node.kv.ShardState;
-import kvctl.node.moves.Pace;
+import kvctl.node.migration.Pace;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Response;

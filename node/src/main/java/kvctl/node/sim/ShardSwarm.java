@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
-import kvctl.node.moves.Pace;
+import kvctl.node.migration.Pace;
 import kvctl.node.topology.Topology;
 import kvctl.sim.Dice;
 import kvctl.sim.FaultRates;

@@ -3,8 +3,8 @@ package kvctl.node.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.SplittableRandom;
-import kvctl.node.notes.Note;
-import kvctl.node.notes.Room;
+import kvctl.node.control.Note;
+import kvctl.node.control.Room;
 import kvctl.node.topology.Topology;
 import kvctl.raft.Message;
 import kvctl.raft.StateMachine;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
-import kvctl.node.notes.Note;
+import kvctl.node.control.Note;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.Request;

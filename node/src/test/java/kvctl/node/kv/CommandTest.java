@@ -8,8 +8,8 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
-import kvctl.node.commands.MoveCommand;
-import kvctl.node.commands.WriteCommand;
+import kvctl.node.kv.command.MoveCommand;
+import kvctl.node.kv.command.WriteCommand;
 import kvctl.protocol.Request;
 import org.junit.jupiter.api.Test;
 

@@ -6,7 +6,7 @@ import static kvctl.node.kv.KvBox.tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.HexFormat;
-import kvctl.node.commands.TxnCommand;
+import kvctl.node.kv.command.TxnCommand;
 import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
 import org.junit.jupiter.api.Test;

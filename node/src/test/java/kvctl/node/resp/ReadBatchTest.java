@@ -8,8 +8,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import kvctl.client.Result;
-import kvctl.node.drafts.Reply;
-import kvctl.node.drafts.Verb;
+import kvctl.node.resp.command.Reply;
+import kvctl.node.resp.command.Verb;
 import kvctl.protocol.Response;
 import org.junit.jupiter.api.Test;
 

@@ -10,7 +10,7 @@ import java.util.stream.IntStream;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Result;
-import kvctl.node.notes.Room;
+import kvctl.node.control.Room;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Txn;

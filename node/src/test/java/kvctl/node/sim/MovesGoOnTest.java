@@ -13,7 +13,7 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.node.core.PendingRequest;
 import kvctl.node.kv.ShardState.Status;
-import kvctl.node.moves.Pace;
+import kvctl.node.migration.Pace;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Request;

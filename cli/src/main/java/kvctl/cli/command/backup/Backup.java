@@ -1,0 +1,249 @@
+package kvctl.cli.command.backup;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import kvctl.cli.core.options.ReadOptions;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
+import kvctl.client.Machines;
+import kvctl.client.Reads;
+import kvctl.client.Result;
+import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.Lost;
+import kvctl.protocol.Build;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Response;
+import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.SizeText;
+import kvctl.text.Durations;
+import kvctl.text.ExitCode;
+import kvctl.text.FileError;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "backup",
+        header = "Save all keys with their values to a file.",
+        description =
+                "%nEach shard is saved as it was at one moment; reads and writes continue meanwhile. The file has "
+                        + "checksums, and an existing file is replaced only when the new one is complete. 'restore' "
+                        + "loads it into an empty cluster, which may have other groups, nodes or shards. A key with an end is "
+                        + "saved with the time that it has left.",
+        footer = {
+            "  Save all keys:",
+            "    kvctl backup cities.backup",
+            "  Compress the backup:",
+            "    kvctl backup - | gzip > cities.backup.gz",
+            "  Save what n1 still has after the other nodes lost their disks:",
+            "    kvctl backup rest.backup --from n1"
+        })
+public final class Backup implements Callable<Integer> {
+    private static final byte[] NOTHING = new byte[0];
+
+    /** How often a shard is begun, and the wait between. */
+    private static final int TRIES = 20;
+
+    private static final long AGAIN_MS = 500;
+
+    private static final long TELL_MS = 3000;
+
+    private final Shell shell;
+
+    @Parameters(paramLabel = "FILE", description = "The file to write; - is standard output.")
+    private String file;
+
+    @Option(
+            names = {"--from", "--from-node"},
+            paramLabel = "NODE",
+            description = "Save the data of these nodes (n1,n5), even for groups that lost most of their disks.")
+    private String from;
+
+    private Connection connection;
+
+    /** By the ids of groups the node that is asked for their shards; of each other group the leader is. */
+    private Map<Integer, Integer> sources;
+
+    private BackupProgress progress;
+    private long allKeys;
+    private long savedKeys;
+
+    public Backup(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        boolean piped = file.equals("-");
+        if (piped && shell.console().outIsTty()) {
+            throw UserException.usage("A backup can't be shown on a terminal.", "kvctl backup FILE");
+        }
+        if (!piped) {
+            shell.refuseRaw("backup");
+        }
+        long startNs = System.nanoTime();
+        connection = shell.connection();
+        Releases.check(connection, "backup");
+        ClusterView view = from == null ? connection.view(null) : connection.viewForDecision();
+        sources = from == null ? Map.of() : sources(view, ReadOptions.nodes(shell, from));
+        allKeys = view.nodes().stream()
+                .filter(ClusterView.Node::isUp)
+                .flatMap(node -> node.status().replicas().stream())
+                .collect(Collectors.toMap(NodeStatus.Replica::groupId, NodeStatus.Replica::keys, Math::max))
+                .values()
+                .stream()
+                .mapToLong(keys -> keys)
+                .sum();
+        tellUncertain(view);
+        progress = new BackupProgress(shell, "saved");
+        savedKeys = 0;
+        long bytes;
+        try (BackupWriter out = piped ? new BackupWriter(stdout()) : BackupWriter.to(Path.of(file))) {
+            save(out);
+            bytes = out.bytes();
+        } catch (IOException e) {
+            throw new UserException(ExitCode.OUTPUT, "Cannot write " + file + ": " + FileError.why(e) + ".", null, e);
+        }
+        long ms = (System.nanoTime() - startNs) / 1_000_000;
+        tellNodes(view);
+        if (piped) {
+            shell.note(savedKeys + " keys saved, " + SizeText.of(bytes) + " in " + Durations.text(ms));
+            return 0;
+        }
+        try (Rows rows = shell.done(
+                "backup",
+                Column.text("file"),
+                Column.number("shards"),
+                Column.number("keys"),
+                Column.size("file_bytes", "SIZE"),
+                Column.ms("took_ms", "TIME"))) {
+            rows.row(file, connection.map().shardGroups().length, savedKeys, bytes, ms);
+        }
+        return 0;
+    }
+
+    /**
+     * The named nodes serve where they have what no leader has: it is gone, or has committed other entries. Else the leader
+     * does, which has everything.
+     *
+     * @throws KvException if one of the nodes does not answer: it may be the one that has it
+     */
+    static Map<Integer, Integer> sources(ClusterView view, List<Integer> nodeIds) {
+        List<ClusterView.Node> named = nodeIds.stream().map(view::node).toList();
+        for (ClusterView.Node node : named) {
+            if (!node.isUp()) {
+                throw node.problem();
+            }
+        }
+        Map<Integer, Integer> sources = new HashMap<>();
+        for (ShardMap.Group group : view.groups()) {
+            int groupId = group.groupId();
+            List<ClusterView.Node> apart = named.stream()
+                    .filter(node -> node.replica(groupId) != null)
+                    .filter(node -> view.leader(groupId) == null
+                            || node.replica(groupId).is(Role.DIVERGED))
+                    .toList();
+            Lost.keeper(apart, groupId)
+                    .ifPresent(node -> sources.put(groupId, node.place().nodeId()));
+        }
+        return sources;
+    }
+
+    /** The nodes show the time in their metrics. One that is gone or too old for that does not spoil the backup. */
+    private void tellNodes(ClusterView view) {
+        connection.ask(client -> view.askEach(id -> Machines.noteBackup(client, id, TELL_MS)));
+    }
+
+    /** Entries at the end of a log may have been committed, and no leader is there to tell. */
+    private void tellUncertain(ClusterView view) {
+        long entries = sources.entrySet().stream()
+                .map(source -> view.node(source.getValue()).replica(source.getKey()))
+                .mapToLong(replica -> replica.lastLogIndex() - replica.lastApplied())
+                .sum();
+        if (entries > 0) {
+            shell.note(from + " can't tell whether the last " + entries
+                    + " entries of its logs were acknowledged, so they are not saved.");
+        }
+    }
+
+    /** The console tells what became of an output that can't be written. */
+    private OutputStream stdout() {
+        return new OutputStream() {
+            @Override
+            public void write(int b) {
+                shell.console().write(new byte[] {(byte) b});
+            }
+
+            @Override
+            public void write(byte[] bytes) {
+                shell.console().write(bytes);
+            }
+
+            @Override
+            public void flush() {
+                shell.console().flush();
+            }
+        };
+    }
+
+    private void save(BackupWriter out) throws IOException {
+        int shards = connection.freshMap().shardGroups().length;
+        String cluster = connection.map().clusterId();
+        out.write(new Part.Head(cluster, Build.THIS.number(), System.currentTimeMillis(), shards));
+        for (int shard = 0; shard < shards; shard++) {
+            savedKeys += save(shard, out);
+        }
+        out.end();
+    }
+
+    /** Begins again if the node is lost that kept the shard's moment. */
+    private long save(int shard, BackupWriter out) throws IOException {
+        for (int tries = 1; ; tries++) {
+            try {
+                return saveOnce(shard, out);
+            } catch (KvException e) {
+                if (!e.code().retryable() || tries == TRIES) {
+                    throw e;
+                }
+            }
+            shell.pause(AGAIN_MS);
+        }
+    }
+
+    private long saveOnce(int shard, BackupWriter out) throws IOException {
+        ShardMap.Group owner = connection.map().owner(shard);
+        int source = owner == null ? 0 : sources.getOrDefault(owner.groupId(), 0);
+        Reads reads = source == 0 ? null : Reads.STALE;
+        Result first = connection.ask(client -> client.with(reads).viewAsync(shard, source, 0, NOTHING));
+        Response.ViewPage view = (Response.ViewPage) first.response();
+        out.write(new Part.Shard(shard, view.page().shardVersion()));
+        long keys = 0;
+        while (true) {
+            List<Response.Row> rows = view.page().rows();
+            out.write(new Part.Rows(rows));
+            keys += rows.size();
+            progress.at(savedKeys + keys, allKeys);
+            if (!view.page().more()) {
+                return keys;
+            }
+            long viewId = view.viewId();
+            byte[] last = rows.get(rows.size() - 1).key();
+            byte[] next = Arrays.copyOf(last, last.length + 1);
+            view = (Response.ViewPage) connection
+                    .ask(client -> client.viewAsync(shard, first.nodeId(), viewId, next))
+                    .response();
+        }
+    }
+}

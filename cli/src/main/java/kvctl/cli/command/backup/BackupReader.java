@@ -1,0 +1,102 @@
+package kvctl.cli.command.backup;
+
+import java.io.BufferedInputStream;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.Arrays;
+import kvctl.protocol.BytesReader;
+import kvctl.protocol.Limits;
+import kvctl.protocol.ProtocolException;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+
+/** Reads a backup part by part, and checks each before it is believed. */
+final class BackupReader implements Closeable {
+    private static final int BUFFER_BYTES = 1 << 16;
+
+    private final InputStream in;
+    private final String name;
+    private long number;
+    private long at;
+    private boolean ended;
+
+    /** @param name of the file, for messages */
+    BackupReader(InputStream in, String name) throws IOException {
+        this.in = new BufferedInputStream(in, BUFFER_BYTES);
+        this.name = name;
+        byte[] magic = this.in.readNBytes(Part.MAGIC.length);
+        if (!Arrays.equals(magic, Part.MAGIC)) {
+            throw unusable(name + " is not a backup made by kvctl, or its first line is damaged");
+        }
+        at = magic.length;
+    }
+
+    /** Bytes read so far. */
+    long bytes() {
+        return at;
+    }
+
+    /** How many parts were read. */
+    long parts() {
+        return number;
+    }
+
+    /**
+     * The next part; null behind the last one.
+     *
+     * @throws UserException naming the place, if the file is damaged or cut off there
+     */
+    Part next() throws IOException {
+        if (ended) {
+            if (in.read() >= 0) {
+                throw unusable(name + " has extra data after its end, at byte " + at);
+            }
+            return null;
+        }
+        byte[] header = in.readNBytes(Part.HEADER_BYTES);
+        if (header.length < Part.HEADER_BYTES) {
+            throw cutOff();
+        }
+        try {
+            BytesReader numbers = new BytesReader(header);
+            int length = numbers.u32();
+            int crc = numbers.u32();
+            if (length < 1 || length > Limits.FRAME_MAX_BYTES) {
+                throw damaged();
+            }
+            byte[] body = in.readNBytes(length);
+            if (body.length < length) {
+                throw cutOff();
+            }
+            if (Part.crc(number, body, 0, length) != crc) {
+                throw damaged();
+            }
+            Part part = Part.read(body);
+            number++;
+            at += Part.HEADER_BYTES + length;
+            ended = part instanceof Part.End;
+            return part;
+        } catch (ProtocolException e) {
+            throw unusable(name + " was written by a release that this one can't read: " + e.getMessage());
+        }
+    }
+
+    private UserException damaged() {
+        return unusable(name + " is damaged in part " + number + ", which begins at byte " + at);
+    }
+
+    private UserException cutOff() {
+        return unusable(name + " ends too early, in part " + number + " at byte " + at
+                + ": the file was cut off or is damaged there");
+    }
+
+    private static UserException unusable(String what) {
+        return new UserException(ExitCode.CONFIG, what + ". Nothing was restored.", null);
+    }
+
+    @Override
+    public void close() throws IOException {
+        in.close();
+    }
+}

@@ -1,0 +1,56 @@
+package kvctl.cli.command.checkpoint;
+
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import kvctl.cli.command.cluster.ClusterLock;
+import kvctl.cli.core.output.Question;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.Checkpoint;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Home;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "delete",
+        header = "Delete a checkpoint; the cluster itself does not change.",
+        footer = {
+            "  Delete a checkpoint:",
+            "    kvctl checkpoint delete cut-off",
+            "  Without a question:",
+            "    kvctl checkpoint delete cut-off --yes"
+        })
+final class CheckpointDeleteCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(paramLabel = "CHECKPOINT", description = "The name of the checkpoint.")
+    private String name;
+
+    @Option(
+            names = {"-y", "--yes"},
+            description = "Don't ask before deleting.")
+    private boolean yes;
+
+    CheckpointDeleteCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        ClusterDir dir = ClusterDir.selected(
+                Home.of(shell.console().env()), shell.settings().cluster());
+        Checkpoint checkpoint = Checkpoint.known(dir, name);
+        if (!yes && !Question.yes(shell.console(), "Delete checkpoint '" + name + "' of '" + dir.name() + "'?")) {
+            throw new UserException(
+                    ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");
+        }
+        return ClusterLock.holding(shell, dir, () -> {
+            checkpoint.delete();
+            shell.note("Checkpoint '" + name + "' was deleted.");
+            return 0;
+        });
+    }
+}

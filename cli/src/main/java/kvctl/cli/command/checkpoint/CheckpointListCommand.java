@@ -1,0 +1,84 @@
+package kvctl.cli.command.checkpoint;
+
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.Checkpoint;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Home;
+import kvctl.cluster.local.Manifest;
+import kvctl.cluster.local.NodeRun.State;
+import kvctl.protocol.Request;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+
+@Command(
+        name = "list",
+        header = "List a cluster's checkpoints, each with its leaders and active faults.",
+        footer = {
+            "  List the checkpoints of the current cluster:",
+            "    kvctl checkpoint list",
+            "  List those of another cluster, as JSON:",
+            "    kvctl -c lab checkpoint list -o json"
+        })
+final class CheckpointListCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    CheckpointListCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        ClusterDir dir = ClusterDir.selected(
+                Home.of(shell.console().env()), shell.settings().cluster());
+        List<Checkpoint> all = Checkpoint.all(dir);
+        try (Rows rows = shell.rows(
+                "checkpoint-list",
+                Column.text("checkpoint"),
+                Column.text("saved"),
+                Column.size("size_bytes", "SIZE"),
+                Column.text("running"),
+                Column.text("paused"),
+                Column.text("down"),
+                Column.text("leaders"),
+                Column.text("faults"))) {
+            for (Checkpoint checkpoint : all) {
+                show(checkpoint, rows);
+            }
+        }
+        if (all.isEmpty()) {
+            shell.note("Cluster '" + dir.name() + "' has no checkpoints; kvctl checkpoint save NAME creates one.");
+        }
+        return 0;
+    }
+
+    private void show(Checkpoint checkpoint, Rows rows) {
+        Manifest manifest;
+        try {
+            manifest = checkpoint.manifest();
+        } catch (UserException e) {
+            shell.console().note(checkpoint.name() + ": " + e.getMessage());
+            return;
+        }
+        List<String> down = manifest.states().keySet().stream()
+                .filter(node -> !manifest.states().get(node).alive())
+                .toList();
+        List<String> leaders = manifest.leaders().entrySet().stream()
+                .map(each -> each.getKey() + ":" + each.getValue())
+                .toList();
+        rows.row(
+                checkpoint.name(),
+                Instant.ofEpochMilli(manifest.savedMs()).toString(),
+                manifest.bytes(),
+                manifest.nodes(State.RUNNING),
+                manifest.nodes(State.PAUSED),
+                down,
+                leaders,
+                manifest.faults().stream().map(Request.InjectFault::description).collect(Collectors.joining("; ")));
+    }
+}

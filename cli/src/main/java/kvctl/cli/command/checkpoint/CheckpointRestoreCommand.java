@@ -1,0 +1,160 @@
+package kvctl.cli.command.checkpoint;
+
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.command.cluster.ClusterLock;
+import kvctl.cli.command.cluster.Starts;
+import kvctl.cli.command.cluster.UpPlan;
+import kvctl.cli.command.node.ProcessCommand;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Question;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.Checkpoint;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.Home;
+import kvctl.cluster.local.Manifest;
+import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.local.Swap;
+import kvctl.cluster.process.Fleet;
+import kvctl.cluster.process.Leftover;
+import kvctl.node.topology.Topology;
+import kvctl.node.topology.TopologyException;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "restore",
+        header = "Return the cluster to a checkpoint.",
+        description = {
+            "%nRestores the data, the nodes, the leaders and the active faults, and which nodes were paused, killed or stopped.",
+            "Everything written since then is lost. Ports stay as they are. The checkpoint is kept, so you can return to it",
+            "again. All keys get a new version, higher than any before, and watches from before end with exit code 7.",
+            "Programs that are connected meanwhile may have to reconnect."
+        },
+        footer = {
+            "  Return to a checkpoint:",
+            "    kvctl checkpoint restore cut-off",
+            "  Without a question:",
+            "    kvctl checkpoint restore cut-off --yes"
+        })
+final class CheckpointRestoreCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(
+            paramLabel = "CHECKPOINT",
+            description = "The name of the checkpoint; 'checkpoint list' shows all of " + "them.")
+    private String name;
+
+    @Option(
+            names = {"-y", "--yes"},
+            description = "Don't ask, although everything written since the checkpoint is lost.")
+    private boolean yes;
+
+    @Option(
+            names = "--wait",
+            paramLabel = "TIME",
+            description = "How long to wait until the nodes respond, and again until the leaders are elected (default "
+                    + "30s).")
+    private String wait;
+
+    CheckpointRestoreCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        long waitMs = Starts.waitMs(shell, wait);
+        ClusterDir dir = ClusterDir.selected(
+                Home.of(shell.console().env()), shell.settings().cluster());
+        Checkpoint checkpoint = Checkpoint.known(dir, name);
+        Manifest manifest = checkpoint.manifest();
+        String saved = Instant.ofEpochMilli(manifest.savedMs()).toString();
+        if (!yes
+                && !Question.yes(
+                        shell.console(),
+                        "Everything written to '" + dir.name() + "' since " + saved + " will be lost.")) {
+            throw new UserException(
+                    ExitCode.UNSAFE, "Not confirmed: nothing was changed.", "--yes restores without asking");
+        }
+        long startNs = System.nanoTime();
+        ClusterLock.holding(shell, dir, () -> {
+            restore(dir, checkpoint, manifest, waitMs);
+            return null;
+        });
+        try (Rows rows = shell.done(
+                "checkpoint-restore",
+                Column.text("checkpoint"),
+                Column.text("saved"),
+                Column.number("nodes"),
+                Column.ms("took_ms", "TIME"))) {
+            rows.row(name, saved, manifest.states().size(), (System.nanoTime() - startNs) / 1_000_000);
+        }
+        return 0;
+    }
+
+    private void restore(ClusterDir dir, Checkpoint checkpoint, Manifest manifest, long waitMs) throws IOException {
+        Topology topology = topology(dir, checkpoint);
+        List<Endpoints.Node> nodes = dir.endpoints().nodes();
+        ShardMap newest = ProcessCommand.surveyForDecision(shell, dir).map();
+        CheckpointSaveCommand.refuseOthers(dir, newest);
+        try (Swap swap = new Swap(checkpoint, topology, () -> shell.pause(0))) {
+            swap(dir, swap, nodes.stream().map(Endpoints.Node::name).toList());
+        }
+        if (dir.launch().isEmpty()) {
+            dir.write(manifest.launch());
+        }
+        boolean isDone = false;
+        try {
+            new Restaging(new Starts(shell, dir, topology), manifest, waitMs)
+                    .run(newest == null ? 0 : newest.revision());
+            isDone = true;
+        } finally {
+            if (!isDone) {
+                shell.console()
+                        .note("The data of checkpoint '" + name
+                                + "' is restored, but not everything else. Run the same command again to start over.");
+            }
+        }
+    }
+
+    /** Whatever runs on the old data would take part with what it remembers. */
+    private void swap(ClusterDir dir, Swap swap, List<String> nodes) throws IOException {
+        boolean isDone = false;
+        try {
+            Fleet fleet = new Fleet(dir);
+            fleet.kill(nodes);
+            fleet.endStage(); // What programs have said since would be held against them.
+            List<Leftover> running = Leftover.all();
+            for (String node : nodes) {
+                for (ProcessRef process : fleet.unrecorded(node, running)) {
+                    Fleet.end(process, 0);
+                }
+            }
+            swap.run();
+            isDone = true;
+        } finally {
+            if (!isDone) {
+                shell.console().note("The nodes of '" + dir.name() + "' are down; kvctl start all starts them.");
+            }
+        }
+    }
+
+    /** The members of then where those of now listen. */
+    private static Topology topology(ClusterDir dir, Checkpoint checkpoint) {
+        try {
+            Topology topology = UpPlan.grown(checkpoint.topology(), ProcessCommand.topology(dir));
+            // Two nodes may have had the same port, one after the other.
+            return Topology.parse("topology.yaml", topology.toYaml());
+        } catch (TopologyException e) {
+            throw UpPlan.invalid(e);
+        }
+    }
+}

@@ -1,0 +1,259 @@
+package kvctl.cli.command.checkpoint;
+
+import java.io.IOException;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import kvctl.cli.command.cluster.ClusterLock;
+import kvctl.cli.command.node.NodeAddCommand;
+import kvctl.cli.command.node.ProcessCommand;
+import kvctl.cli.core.options.Places;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.RunningFaults.Answer;
+import kvctl.cluster.RunningFaults.Question;
+import kvctl.cluster.local.Checkpoint;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Draft;
+import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.Home;
+import kvctl.cluster.local.Launch;
+import kvctl.cluster.local.Manifest;
+import kvctl.cluster.local.NodeRun;
+import kvctl.cluster.local.NodeRun.State;
+import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.process.Fleet;
+import kvctl.cluster.process.Leftover;
+import kvctl.cluster.process.Standstill;
+import kvctl.cluster.view.Survey;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.Fault;
+import kvctl.protocol.FaultStatus;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+import kvctl.text.Durations;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "save",
+        header = "Save the cluster's current state under a name.",
+        description = {
+            "%nSaves the data, the leaders, the active faults, and which nodes are paused, killed or stopped. The nodes are",
+            "paused for a moment while they are copied, and clients wait. 'checkpoint restore' returns to this state."
+        },
+        footer = {
+            "  Save the current state:",
+            "    kvctl checkpoint save cut-off",
+            "  Save the state of another cluster:",
+            "    kvctl -c lab checkpoint save full-disk -o json"
+        })
+final class CheckpointSaveCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(paramLabel = "NEW", description = "The name for the checkpoint.")
+    private String name;
+
+    CheckpointSaveCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        ClusterDir dir = ClusterDir.selected(
+                Home.of(shell.console().env()), shell.settings().cluster());
+        Checkpoint checkpoint = Checkpoint.of(dir, name);
+        return ClusterLock.holding(shell, dir, () -> save(dir, checkpoint));
+    }
+
+    private int save(ClusterDir dir, Checkpoint checkpoint) throws IOException {
+        long startNs = System.nanoTime();
+        Topology topology = ProcessCommand.topology(dir);
+        refuse(dir, checkpoint, topology);
+        Map<String, State> states = new LinkedHashMap<>();
+        topology.present().forEach(node -> states.put(node.name(), dir.state(node.name())));
+        List<String> nodes = List.copyOf(states.keySet());
+        List<Endpoints.Node> running = dir.endpoints().nodes().stream()
+                .filter(node -> states.get(node.name()) == State.RUNNING)
+                .toList();
+        Survey survey = Survey.of(dir, running, shell.settings().requestMs());
+        refuseOthers(dir, survey.map());
+        refuseUnknown(dir, nodes);
+        tellWhatIsNotKept(states, survey);
+        Map<String, String> leaders = leaders(survey, topology);
+        List<Request.InjectFault> faults = survey.answers().isEmpty() ? List.of() : faults(running);
+        Launch launch = dir.launch().orElse(Launch.PLAIN);
+        Manifest manifest;
+        long stoodMs;
+        try (Draft draft = new Draft(dir, () -> shell.pause(0))) {
+            draft.copyNodes(nodes);
+            long savedMs = System.currentTimeMillis();
+            try (Standstill standstill = new Standstill(processes(dir, running), topology.program() != null)) {
+                draft.copyNodes(nodes);
+                stoodMs = standstill.ms();
+            }
+            manifest = new Manifest(savedMs, draft.bytes(), launch, states, leaders, faults);
+            draft.keepAs(checkpoint, topology, manifest);
+        }
+        try (Rows rows = shell.done(
+                "checkpoint-save",
+                Column.text("checkpoint"),
+                Column.text("saved"),
+                Column.size("size_bytes", "SIZE"),
+                Column.ms("stood_ms", "PAUSED FOR"),
+                Column.ms("took_ms", "TIME"))) {
+            long tookMs = (System.nanoTime() - startNs) / 1_000_000;
+            rows.row(name, Instant.ofEpochMilli(manifest.savedMs()).toString(), manifest.bytes(), stoodMs, tookMs);
+        }
+        if (!running.isEmpty()) {
+            shell.note("Clients waited " + Durations.text(stoodMs) + ". kvctl checkpoint restore " + name
+                    + " returns to this state.");
+        }
+        return 0;
+    }
+
+    private void refuse(ClusterDir dir, Checkpoint checkpoint, Topology topology) {
+        if (topology.isInMemory()) {
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    "Cluster '" + dir.name() + "' keeps its data in memory, but a checkpoint copies files.",
+                    "kvctl backup FILE saves the keys");
+        }
+        if (topology.program() != null && !topology.program().keepsData()) {
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    "A checkpoint copies the nodes' data directories, and the program's command has no {data}.",
+                    null);
+        }
+        if (checkpoint.exists()) {
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    "Cluster '" + dir.name() + "' already has a checkpoint '" + name + "'.",
+                    "choose another name; kvctl checkpoint delete " + name + " deletes the old one");
+        }
+    }
+
+    /**
+     * A node on another machine would not go back with those here: its log would go on from entries that the others then have
+     * otherwise.
+     *
+     * @param map newest; null if no node answers
+     */
+    static void refuseOthers(ClusterDir dir, ShardMap map) {
+        if (map == null) {
+            if (dir.endpoints().nodes().stream().allMatch(node -> NodeAddCommand.isLoopback(node.host()))) {
+                return;
+            }
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    "No node of '" + dir.name() + "' responds, and the cluster may have nodes on other machines.",
+                    "run kvctl start all, then try again");
+        }
+        Set<String> here =
+                dir.endpoints().nodes().stream().map(Endpoints.Node::name).collect(Collectors.toSet());
+        List<String> others = map.nodes().stream()
+                .map(ShardMap.Node::name)
+                .filter(node -> !here.contains(node))
+                .toList();
+        if (!others.isEmpty()) {
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    "Cluster '" + dir.name() + "' has nodes on other machines (" + String.join(", ", others)
+                            + "), which a checkpoint can't restore.",
+                    "kvctl backup FILE saves the keys");
+        }
+    }
+
+    /** A node that a command started and could not write down would go on writing what is copied. */
+    private static void refuseUnknown(ClusterDir dir, List<String> nodes) {
+        Fleet fleet = new Fleet(dir);
+        List<Leftover> running = Leftover.all();
+        for (String node : nodes) {
+            for (ProcessRef process : fleet.unrecorded(node, running)) {
+                throw new UserException(
+                        ExitCode.CONFLICT,
+                        "Node " + node + " runs as process " + process.pid() + ", which kvctl did not record.",
+                        "kill " + process.pid() + "; kvctl start " + node);
+            }
+        }
+    }
+
+    private void tellWhatIsNotKept(Map<String, State> states, Survey survey) {
+        states.forEach((node, state) -> {
+            if (state == State.PAUSED) {
+                shell.note(node + " is paused and can't be asked: faults of its disk and clock are not saved.");
+            } else if (state == State.RUNNING && !survey.answers().containsKey(node)) {
+                shell.note(node + " does not respond: which groups it leads, and faults of its disk and clock, are not "
+                        + "saved.");
+            }
+        });
+    }
+
+    private static List<ProcessRef> processes(ClusterDir dir, List<Endpoints.Node> nodes) {
+        return nodes.stream()
+                .flatMap(node -> dir.run(node.name()).map(NodeRun::process).stream())
+                .toList();
+    }
+
+    /** Who leads by his own word alone would not be followed after a restart. */
+    static Map<String, String> leaders(Survey survey, Topology topology) {
+        Map<String, String> leaders = new LinkedHashMap<>();
+        ShardMap map = survey.mapOr(topology);
+        for (ShardMap.Group group : map.groups()) {
+            String leader = survey.leader(group.name());
+            long followers = group.nodeIds().stream()
+                    .map(id -> survey.replica(map.nodeName(id), group.name()))
+                    .filter(replica ->
+                            leader != null && follows(replica, survey.answers().get(leader)))
+                    .count();
+            if (followers >= group.majority()) {
+                leaders.put(group.name(), leader);
+            }
+        }
+        return leaders;
+    }
+
+    private static boolean follows(NodeStatus.Replica replica, NodeStatus leader) {
+        return replica != null && replica.leaderId() == leader.nodeId();
+    }
+
+    /** Each as one, whatever part of it a node has. */
+    private List<Request.InjectFault> faults(List<Endpoints.Node> running) {
+        Map<String, FaultStatus> found = new LinkedHashMap<>();
+        Map<String, Set<Fault>> rules = new LinkedHashMap<>();
+        Places places = new Places(shell);
+        List<Question> questions = running.stream()
+                .filter(node -> places.nodes().contains(node.name())) // A node that is cut off may not know a new one.
+                .map(node -> new Question(node.name(), new Request.ListFaults()))
+                .toList();
+        for (Answer answer : places.ask(questions)) {
+            if (answer.response() instanceof Response.FaultsReply reply) {
+                for (FaultStatus fault : reply.faults()) {
+                    found.putIfAbsent(fault.id(), fault);
+                    Set<Fault> all = rules.computeIfAbsent(fault.id(), id -> new LinkedHashSet<>());
+                    fault.rules().forEach(rule -> all.add(rule.fault()));
+                }
+            }
+        }
+        return found.values().stream()
+                .sorted(Comparator.comparingLong(FaultStatus::ageMs).reversed())
+                .map(fault -> new Request.InjectFault(
+                        fault.id(),
+                        fault.description(),
+                        List.copyOf(rules.get(fault.id())),
+                        fault.leftMs(),
+                        fault.seed()))
+                .toList();
+    }
+}

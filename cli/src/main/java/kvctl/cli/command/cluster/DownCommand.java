@@ -1,0 +1,140 @@
+package kvctl.cli.command.cluster;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Question;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.Home;
+import kvctl.cluster.process.Fleet;
+import kvctl.cluster.process.NodeLauncher;
+import kvctl.cluster.process.StartArchive;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "down",
+        header = "Stop a cluster; its data is kept.",
+        description = "%nNodes that have not stopped after 10 seconds are killed.",
+        footer = {
+            "  Stop the current cluster:",
+            "    kvctl cluster down",
+            "  Stop a cluster and delete its data:",
+            "    kvctl cluster down demo --purge --yes",
+            "  Stop all clusters:",
+            "    kvctl cluster down --all"
+        })
+public final class DownCommand implements Callable<Integer> {
+    public static final long STOP_MS = 10_000;
+
+    private final Shell shell;
+
+    @Parameters(
+            paramLabel = "NAME",
+            arity = "0..1",
+            description = "The cluster (default: the current one). With --purge it must be named if there are several.")
+    private String name;
+
+    @Option(names = "--all", description = "All your clusters on this machine.")
+    private boolean all;
+
+    @Option(names = "--purge", description = "Also delete the cluster's data, logs and settings.")
+    private boolean purge;
+
+    @Option(
+            names = {"-y", "--yes"},
+            description = "Don't ask before deleting.")
+    private boolean yes;
+
+    DownCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        Path home = Home.of(shell.console().env());
+        List<ClusterDir> dirs = all
+                ? ClusterDir.all(home).stream().filter(ClusterDir::exists).toList()
+                : List.of(ClusterDir.selected(
+                        home, name != null ? name : shell.settings().cluster()));
+        if (purge && !all && name == null && shell.settings().cluster() == null) {
+            requireOne(home);
+        }
+        if (all && name != null) {
+            throw UserException.usage("Give either a cluster's name or --all, not both.", null);
+        }
+        if (purge && !yes && !dirs.isEmpty()) {
+            confirm(dirs);
+        }
+        Optional<ClusterDir> before = Current.of(shell);
+        int code = 0;
+        try (Rows rows = shell.rows(
+                "cluster-down",
+                Column.text("cluster"),
+                Column.number("stopped"),
+                Column.number("killed"),
+                Column.flag("purged"))) {
+            for (ClusterDir dir : dirs) {
+                try {
+                    ClusterLock.holding(shell, dir, () -> down(dir, rows));
+                } catch (UserException | IOException | UncheckedIOException e) {
+                    if (!all) {
+                        throw e;
+                    }
+                    int failed = shell.errors().report(e); // The others can be brought down all the same.
+                    code = code == 0 ? failed : code;
+                }
+            }
+        }
+        Current.tell(shell, before, Current.of(shell));
+        buildArchives(shell);
+        return code;
+    }
+
+    /** Once the nodes have stopped: while they run, it would take half of a small machine from them. */
+    static void buildArchives(Shell shell) {
+        new StartArchive(shell.console().env(), NodeLauncher.jar()).buildLater();
+    }
+
+    private static void requireOne(Path home) {
+        long known = ClusterDir.all(home).stream().filter(ClusterDir::exists).count();
+        if (known > 1) {
+            throw UserException.usage(
+                    "There are " + known + " clusters; name the one whose data should be deleted.",
+                    "kvctl cluster list shows them");
+        }
+    }
+
+    private Rows down(ClusterDir dir, Rows rows) throws IOException {
+        Fleet fleet = new Fleet(dir);
+        List<String> alive = fleet.alive(
+                dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList());
+        dir.forgetLaunch();
+        int killed = fleet.stop(alive, STOP_MS).size();
+        fleet.endStage();
+        if (purge) {
+            dir.delete();
+        }
+        rows.row(dir.name(), alive.size() - killed, killed, purge);
+        return rows;
+    }
+
+    private void confirm(List<ClusterDir> dirs) {
+        String names = String.join(
+                ", ", dirs.stream().map(dir -> "'" + dir.name() + "'").toList());
+        if (!Question.yes(shell.console(), "Delete all data of " + names + "?")) {
+            throw new UserException(
+                    ExitCode.UNSAFE, "Not confirmed: nothing was stopped or deleted.", "--yes deletes without asking");
+        }
+    }
+}

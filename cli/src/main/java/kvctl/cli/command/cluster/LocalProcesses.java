@@ -1,0 +1,49 @@
+package kvctl.cli.command.cluster;
+
+import java.io.IOException;
+import java.util.Collection;
+import java.util.List;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.RunningCluster;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Home;
+import kvctl.cluster.local.Recorded;
+import kvctl.cluster.process.Fleet;
+import kvctl.node.topology.Topology;
+
+/** The nodes of a shell's cluster if it runs on this machine, killed and started as the commands do it, with their errors. */
+public record LocalProcesses(Shell shell) implements RunningCluster.Processes {
+    @Override
+    public void kill(Collection<String> nodes) {
+        holding(dir -> new Fleet(dir).kill(List.copyOf(nodes)));
+    }
+
+    @Override
+    public void start(Collection<String> nodes) {
+        holding(dir -> {
+            Topology topology = Recorded.read(dir);
+            List<Topology.Node> down = nodes.stream()
+                    .filter(node -> !dir.state(node).alive())
+                    .map(topology::node)
+                    .toList();
+            new Starts(shell, dir, topology).start(down, 0);
+        });
+    }
+
+    private interface Deed {
+        void run(ClusterDir dir) throws IOException;
+    }
+
+    private void holding(Deed deed) {
+        try {
+            ClusterDir dir = ClusterDir.selected(
+                    Home.of(shell.console().env()), shell.settings().cluster());
+            ClusterLock.holding(shell, dir, () -> {
+                deed.run(dir);
+                return null;
+            });
+        } catch (IOException | RuntimeException e) {
+            throw shell.errors().known(e);
+        }
+    }
+}

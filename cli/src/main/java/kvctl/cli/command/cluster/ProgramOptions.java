@@ -1,0 +1,57 @@
+package kvctl.cli.command.cluster;
+
+import java.nio.file.Path;
+import kvctl.node.topology.Program;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Option;
+
+/** The options of {@code cluster up} for somebody's own program. */
+final class ProgramOptions {
+    @Option(
+            names = "--program",
+            paramLabel = "COMMAND",
+            description = "Run your own program on each node; see --speaks. {name} in COMMAND is the "
+                    + "node's name, {data} its data directory. The program can do whatever you can.")
+    private String command;
+
+    @Option(
+            names = "--speaks",
+            paramLabel = "PROTOCOL",
+            description =
+                    "The protocol of the program: maelstrom (default), resp or http. With resp and http, {port} in "
+                            + "COMMAND is where it must listen, and {peers} lists the addresses of the other nodes.")
+    private String speaks;
+
+    /**
+     * Null if none was asked for.
+     *
+     * @param waitMs that the user gives the nodes to start; 0: nothing was said
+     */
+    Program program(long waitMs) {
+        if (command != null && command.isBlank()) {
+            throw UserException.usage("--program needs a command.", "kvctl cluster up --program ./my-raft");
+        }
+        if (command == null && speaks != null) {
+            throw UserException.usage(
+                    "--speaks needs --program.",
+                    "kvctl cluster up --program './my-store {port} {peers}' --speaks http");
+        }
+        int startMs = waitMs < 100 ? Program.START_MS : (int) Math.min(waitMs, Program.START_MAX_MS);
+        String here = Path.of("").toAbsolutePath().toString();
+        Program program = command == null ? null : new Program(command, here, protocol(), startMs);
+        String misfit = program == null ? null : program.misfit("--speaks ");
+        if (misfit != null) {
+            throw UserException.usage(misfit, null);
+        }
+        return program;
+    }
+
+    private Program.Protocol protocol() {
+        try {
+            return speaks == null ? Program.Protocol.MAELSTROM : Program.Protocol.of(speaks);
+        } catch (IllegalArgumentException e) {
+            throw new UserException(ExitCode.USAGE, "--speaks " + e.getMessage(), null, e);
+        }
+    }
+}

@@ -1,0 +1,52 @@
+package kvctl.cli.command.cluster;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.process.NodeLauncher;
+import kvctl.cluster.process.StartArchive;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+
+@Command(
+        name = "setup",
+        header = "Prepare kvctl for this version of Java, so that nodes and commands start faster.",
+        description = {
+            "%nWrites archives of loaded classes below $XDG_CACHE_HOME/kvctl or ~/.cache/kvctl (about 60 MB). install.sh",
+            "runs it, and after an update of Java or kvctl the next 'cluster up' does, in the background. Deleting them is",
+            "harmless."
+        },
+        footer = {"  Prepare it now:", "    kvctl setup"})
+final class SetupCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    SetupCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        StartArchive archive = new StartArchive(shell.console().env(), NodeLauncher.jar());
+        try {
+            archive.build();
+        } catch (IOException e) {
+            throw new UserException(
+                    ExitCode.CONFIG,
+                    "The archives could not be created: " + e.getMessage() + ".",
+                    "kvctl works without them, but starts more slowly",
+                    e);
+        }
+        try (Rows rows = shell.rows("setup", Column.text("file"), Column.size("size_bytes", "SIZE"))) {
+            for (Path file : List.of(archive.node(), archive.command(), archive.data())) {
+                rows.row(file.toString(), Files.size(file));
+            }
+        }
+        return 0;
+    }
+}

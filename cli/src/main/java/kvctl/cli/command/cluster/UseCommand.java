@@ -1,0 +1,55 @@
+package kvctl.cli.command.cluster;
+
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Home;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "use",
+        header = "Choose the cluster that commands use if you name none.",
+        description =
+                "%nThe choice holds until you choose or start another cluster. -c NAME and KVCTL_CLUSTER override "
+                        + "it.",
+        footer = {
+            "  Use the cluster lab from now on:",
+            "    kvctl cluster use lab",
+            "  Show all clusters:",
+            "    kvctl cluster list"
+        })
+final class UseCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(paramLabel = "NAME", description = "A cluster on this machine; it need not be running.")
+    private String name;
+
+    UseCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        ClusterDir dir = ClusterDir.known(Home.of(shell.console().env()), name);
+        dir.choose();
+        if (shell.isRepl()) {
+            shell.base(shell.base().withCluster(name));
+        }
+        String named = shell.base().cluster();
+        if (named == null) {
+            shell.disconnect(); // A script that names no cluster would keep its connection to the old one.
+        }
+        shell.note("Commands without -c now go to '" + name + "'."
+                + (dir.running() ? "" : " It is not running; kvctl cluster up " + name + " starts it."));
+        String own = shell.console().env().getOrDefault("KVCTL_CLUSTER", "");
+        if (!shell.isRepl() && !own.isEmpty() && !own.equals(name)) {
+            shell.note("In this shell they still go to '" + own + "', because KVCTL_CLUSTER is set.");
+        } else if (named != null && !named.equals(name)) {
+            shell.note("In this script they still go to '" + named + "', which it has named or started; -c " + name
+                    + " sends a command to the other.");
+        }
+        return 0;
+    }
+}

@@ -1,0 +1,141 @@
+package kvctl.cli.command.data;
+
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.AckOption;
+import kvctl.cli.core.options.TtlOption;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Write;
+import kvctl.client.Programs;
+import kvctl.client.Result;
+import kvctl.protocol.Op;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+@Command(
+        name = "cas",
+        header = "Store a value only if the key is still at a given version (compare and set).",
+        description = "%nVersion 0 means that the key must not exist. On a conflict nothing changes, the exit code is "
+                + "7, and the message names the key's current version. Your own program (cluster up --program) has no "
+                + "versions: there VERSION is the value that the key must hold.",
+        footer = {
+            "  Change the value if the key is still at version 7:",
+            "    kvctl cas city 7 Agra",
+            "  Take a lock, which only one of many callers can get, for 30 seconds:",
+            "    kvctl cas lock 0 mine --ttl 30s"
+        })
+public final class Cas implements Callable<Integer> {
+    private final Shell shell;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Parameters(index = "0", paramLabel = "KEY", description = "The key, 1 to 1024 bytes.")
+    private String key;
+
+    @Parameters(
+            index = "1",
+            paramLabel = "VERSION",
+            description = "The version that the key must have; 0 if it must not exist.")
+    private String version;
+
+    @Parameters(
+            index = "2",
+            arity = "0..1",
+            paramLabel = "VALUE",
+            description = "The new value, at most 4 MiB; - reads it from standard input.")
+    private String value;
+
+    @Mixin
+    private final ValueWord from = new ValueWord();
+
+    @Mixin
+    private final TtlOption ttl = new TtlOption();
+
+    @Mixin
+    private final RequestOption request = new RequestOption();
+
+    /** Only to say why there is none. */
+    @Option(names = "--ack", paramLabel = "WHO", hidden = true)
+    private String ack;
+
+    public Cas(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        byte[] k = Keys.of(key);
+        ValueWord.tellUnseen(shell, key, value);
+        long ttlMs = ttl.ms(shell);
+        byte[] v = from.read(shell, spec, value);
+        if (shell.isOfPrograms()) {
+            return byValue(k, v);
+        }
+        return run(
+                shell, "cas", new Write(Op.CAS, k, number(), v, request.id(), AckOption.quorum(ack, "A cas"), ttlMs));
+    }
+
+    private long number() {
+        try {
+            return Long.parseLong(version);
+        } catch (NumberFormatException e) {
+            throw new UserException(
+                    ExitCode.USAGE,
+                    "'" + version + "' is not right for VERSION: it takes a number.",
+                    "kvctl get " + Keys.word(Keys.of(key)) + " -o json",
+                    e);
+        }
+    }
+
+    private int byValue(byte[] k, byte[] v) {
+        if (request.id() != null) {
+            throw UserException.usage(
+                    "A cas by value can't be repeated with --request-id.", "kvctl get " + Keys.word(k));
+        }
+        byte[] expected = Bytes.of(version);
+        Result result = shell.client().write("cas", k, client -> Programs.cas(client, k, expected, v));
+        if (!result.done()) {
+            String state = result.version() == 0 ? " does not exist" : " does not hold " + Keys.name(expected);
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    "Key " + Keys.name(k) + state + "; nothing was changed.",
+                    "kvctl get " + Keys.word(k));
+        }
+        return Write.report(shell, "cas", k, result);
+    }
+
+    /** Sends a cas on behalf of a command. */
+    static int run(Shell shell, String verb, Write write) {
+        if (write.version() < 0) {
+            throw UserException.usage("A version is 0 or more, not " + write.version() + ".", null);
+        }
+        Result result = shell.client().write(write);
+        if (!result.done()) {
+            throw conflict(write.key(), write.version(), result.version());
+        }
+        return write.report(shell, verb, result);
+    }
+
+    private static UserException conflict(byte[] key, long expected, long actual) {
+        String state = "Key " + Keys.name(key) + " " + mismatch(expected, actual);
+        String hint =
+                actual == 0 ? "kvctl cas " + Keys.word(key) + " 0 VALUE" : "kvctl get " + Keys.word(key) + " -o json";
+        return new UserException(ExitCode.CONFLICT, state + "; nothing was changed.", hint);
+    }
+
+    /** The rest of a sentence about a key that has another version. */
+    static String mismatch(long expected, long actual) {
+        if (actual == 0) {
+            return "does not exist, so it does not have version " + expected;
+        }
+        return expected == 0 ? "exists already, with version " + actual : "has version " + actual + ", not " + expected;
+    }
+}

@@ -1,0 +1,146 @@
+package kvctl.cli.command.data;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.ReadOptions;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.LargeText;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.Reads;
+import kvctl.client.Result;
+import kvctl.text.Bytes;
+import kvctl.text.Durations;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "get",
+        header = "Print the value of one key, or of several.",
+        description =
+                "%nA read is linearizable: it sees every write that was acknowledged before it. --read and --from "
+                        + "relax that, and the answer then says how fresh it is: in a note on a terminal, otherwise "
+                        + "in the columns read, node, term and heard_ms. Unprintable bytes are shown as \\xHH on a "
+                        + "terminal; piped, or with -o raw, the output is the exact bytes. With several keys, each "
+                        + "value is a line. A key that does not exist leaves an empty line and is named on standard "
+                        + "error, and the exit code is 3.",
+        footer = {
+            "  Print a value:",
+            "    kvctl get city",
+            "  Save a value to a file:",
+            "    kvctl get photo > photo.jpg",
+            "  Print several values, one per line:",
+            "    kvctl get city color",
+            "  Show the version, shard and log index, too:",
+            "    kvctl get city -o json",
+            "  Read from any replica, even without a majority; the value may be old:",
+            "    kvctl get city --read stale",
+            "  Read from any replica, but accept nothing older than 500 ms:",
+            "    kvctl get city --read stale:500ms",
+            "  Ask n3 for the answer; it first checks with its leader that it is up to date:",
+            "    kvctl get city --from n3"
+        })
+public final class Get implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(arity = "1..*", paramLabel = "KEY", description = "The keys, 1 to 1024 bytes each.")
+    private List<String> keys;
+
+    @Mixin
+    private ReadOptions read; // Only the parser needs them.
+
+    public Get(Shell shell) {
+        this.shell = shell;
+    }
+
+    public Get with(String word) {
+        keys = List.of(word);
+        return this;
+    }
+
+    @Override
+    public Integer call() {
+        Reads reads = read == null ? shell.settings().reads() : read.of(shell);
+        if (keys.size() > 1) {
+            return GetSeveral.run(shell, keys, reads);
+        }
+        byte[] bytes = Keys.of(keys.get(0));
+        Connection connection = shell.client();
+        Result found = connection.get(bytes, reads);
+        if (!found.done()) {
+            tell(found);
+            throw connection.notFound(bytes, found);
+        }
+        Format format = shell.settings().format();
+        Console console = shell.console();
+        if (format == Format.RAW || format == Format.AUTO && !console.outIsTty()) {
+            console.value(found.value());
+            console.flush();
+        } else if (format == Format.AUTO) {
+            show(shell, found);
+            tell(found);
+        } else {
+            List<Column> columns = new ArrayList<>();
+            List<Object> cells = cells(shell, bytes, found, columns);
+            try (Rows rows = shell.row("get", columns.toArray(Column[]::new))) {
+                rows.row(cells.toArray());
+            }
+        }
+        return 0;
+    }
+
+    private void tell(Result found) {
+        if (found.relaxed() != null) {
+            Consistency.tell(shell, found);
+        }
+    }
+
+    static void show(Shell shell, Result found) {
+        String shown = "";
+        boolean isEscaped = false;
+        for (byte[] slice : LargeText.slices(found.value())) {
+            shell.console().print(shown);
+            shown = Bytes.shown(slice, true);
+            isEscaped = isEscaped || !shown.equals(Bytes.utf8OrNull(slice));
+        }
+        shell.console().line(shown.endsWith("\n") ? shown.substring(0, shown.length() - 1) : shown);
+        if (isEscaped) {
+            shell.note("unprintable bytes are shown as \\xHH; -o raw prints them as they are");
+        }
+        if (found.ttlMs() != 0) {
+            shell.note("ends in " + Durations.text(found.ttlMs()));
+        }
+    }
+
+    /** The row for an answer, also if there is no such key. @param columns gets what they are */
+    static List<Object> cells(Shell shell, byte[] key, Result found, List<Column> columns) {
+        columns.addAll(List.of(
+                Column.bytes("key"),
+                Column.bytes("value"),
+                Column.number("version"),
+                Column.number("shard"),
+                Column.text("group"),
+                Column.number("index")));
+        List<Object> cells = new ArrayList<>(Arrays.asList(
+                key,
+                found.value(),
+                found.version(),
+                found.shardId(),
+                shell.connection().groupName(found.groupId()),
+                found.index()));
+        if (Ttl.isShown(shell)) {
+            columns.add(Column.TTL);
+            cells.add(Column.ttl(found.ttlMs()));
+        }
+        Consistency.describe(found, columns, cells);
+        return cells;
+    }
+}

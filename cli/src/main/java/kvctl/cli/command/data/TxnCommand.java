@@ -1,0 +1,133 @@
+package kvctl.cli.command.data;
+
+import java.util.List;
+import java.util.Stack;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Write;
+import kvctl.client.Result;
+import kvctl.protocol.Response;
+import kvctl.protocol.Txn;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.IParameterConsumer;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.ArgSpec;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "txn",
+        header = "Change several keys at once, if conditions hold (a transaction).",
+        description =
+                "%nIt reads: txn if CONDITION and CONDITION then WRITE WRITE. There may be any number of each, or none. "
+                        + "Either all writes take effect, in their order and under one version, or none does. If a "
+                        + "condition does not hold, the message names it and the exit code is 7. All keys must be in one "
+                        + "shard: give them the same {tag}.",
+        footer = {
+            "  Move 10 from one account to another:",
+            "    kvctl txn incr {bank}ann -10 incr {bank}bob 10",
+            "  Write two keys if nobody has changed the first since version 7:",
+            "    kvctl txn if {u}name version 7 then put {u}name Ann put {u}city Agra",
+            "  Release a lock only if it is still yours:",
+            "    kvctl txn if lock is ann then delete lock",
+            "  Create two keys, one of them with an end:",
+            "    kvctl txn if {u}a absent then put {u}a 1 --ttl 30s put {u}b 2"
+        })
+public final class TxnCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(
+            arity = "1..*",
+            paramLabel = "STEP",
+            completionCandidates = TxnWords.Known.class,
+            description =
+                    "Conditions: KEY is VALUE, KEY is-not VALUE, KEY version N, KEY exists, KEY absent. Writes: put KEY "
+                            + "VALUE, append KEY VALUE, delete KEY, incr KEY [N], ttl KEY TIME, persist KEY. If a key or "
+                            + "value begins with -, write -- before the first step.")
+    private List<String> words;
+
+    @Option(
+            names = TxnWords.TTL,
+            paramLabel = "TIME",
+            parameterConsumer = InPlace.class,
+            description = "Let the key of the put before it end after this time.")
+    List<String> ttls; // The parser needs a field; InPlace leaves the words among the steps.
+
+    @Mixin
+    private final RequestOption request = new RequestOption();
+
+    public TxnCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        Txn txn = TxnWords.read(words);
+        Result result = shell.client().transact("txn", txn, request.id());
+        if (result.response() instanceof Response.Unmet unmet) {
+            throw unmet(txn.conditions().get(unmet.condition()), unmet.version());
+        }
+        boolean counts = txn.writes().stream().anyMatch(write -> write.action() == Txn.Action.INCR);
+        Format format = shell.settings().format();
+        if (format == Format.AUTO || format == Format.RAW) {
+            Write.ok(
+                    shell,
+                    txn.writes().isEmpty()
+                            ? "the conditions hold"
+                            : "version " + result.version() + (counts ? ", last sum " + result.sum() : ""));
+            return 0;
+        }
+        try (Rows rows = shell.row(
+                "txn",
+                Column.number("version"),
+                Column.number("sum"),
+                Column.number("shard"),
+                Column.text("group"),
+                Column.number("index"))) {
+            String group = shell.connection().groupName(result.groupId());
+            rows.row(result.version(), counts ? result.sum() : null, result.shardId(), group, result.index());
+        }
+        return 0;
+    }
+
+    /** @param version of the condition's key; 0: it does not exist */
+    private static UserException unmet(Txn.Condition condition, long version) {
+        String state;
+        if (condition.test() == Txn.Test.VERSION_IS) {
+            state = Cas.mismatch(condition.number(), version);
+        } else if (version == 0) {
+            state = "does not exist";
+        } else {
+            state = (condition.test() == Txn.Test.VALUE_IS ? "does not hold " : "holds ")
+                    + Keys.name(condition.value());
+        }
+        return new UserException(
+                ExitCode.CONFLICT,
+                "Key " + Keys.name(condition.key()) + " " + state + "; nothing was changed.",
+                version == 0 ? null : "kvctl get " + Keys.word(condition.key()) + " -o json");
+    }
+
+    /** Leaves {@code --ttl TIME} among the steps, since its place says which put it belongs to. */
+    static final class InPlace implements IParameterConsumer {
+        @Override
+        public void consumeParameters(Stack<String> rest, ArgSpec option, CommandSpec command) {
+            List<String> before = ((TxnCommand) command.userObject()).words;
+            if (before == null) {
+                UserException error = TxnWords.misplacedTtl();
+                throw new ParameterException(command.commandLine(), error.getMessage(), error);
+            }
+            before.add(TxnWords.TTL);
+            if (!rest.isEmpty()) {
+                before.add(rest.pop());
+            }
+        }
+    }
+}

@@ -1,0 +1,219 @@
+package kvctl.cli.command.data;
+
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import kvctl.cli.core.options.DurationWord;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.Ink;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.LargeText;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.TextWidth;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Stop;
+import kvctl.cli.core.syntax.CommandTable;
+import kvctl.client.KvException;
+import kvctl.client.Watch;
+import kvctl.protocol.KeyEvent;
+import kvctl.text.Bytes;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "watch",
+        header = "Print the changes of a key, or of all keys with a prefix, as they happen.",
+        description =
+                "%nEach change is a line: its version, put, delete or expire, the key, and the new value. The changes of "
+                        + "a shard come in their order and none is missed, also when a leader fails or the shard moves. "
+                        + "Ctrl-C ends it, and a note says how to go on from there. Nodes keep only their latest changes: "
+                        + "if some are gone, the exit code is 7. While the cluster is unavailable, the watch reports that "
+                        + "and keeps trying; if --for ends meanwhile, the exit code is 4 or 5. To repeat a command at the prompt, use \\watch.",
+        footer = {
+            "  Follow a key:",
+            "    kvctl watch city",
+            "  Follow all keys that begin with user:",
+            "    kvctl watch --prefix user: -o ndjson",
+            "  Wait at most a minute for the first change after version 7:",
+            "    kvctl watch lock --from 7 --count 1 --for 1m"
+        })
+public final class WatchCommand implements Callable<Integer> {
+    private static final long OUTAGE_CHECK_MS = 250;
+
+    private final Shell shell;
+    private boolean outageReported;
+
+    @Parameters(paramLabel = "KEY", description = "The key, or with --prefix the prefix; '' is the prefix of all keys.")
+    private String key;
+
+    @Option(names = "--prefix", description = "Follow all keys that begin with KEY.")
+    private boolean isPrefix;
+
+    @Option(
+            names = "--from",
+            paramLabel = "POSITION",
+            description = "Begin after this version of the key, or at the position that an earlier watch printed. "
+                    + "Without it, the watch begins now.")
+    private String from;
+
+    @Option(
+            names = "--count",
+            paramLabel = "N",
+            description = "End after N changes; those of a transaction are never split.")
+    private Long count;
+
+    @Option(names = "--for", paramLabel = "TIME", converter = DurationWord.class, description = "End after this time.")
+    private Long forMs;
+
+    public WatchCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        if (count != null && count < 1) {
+            throw UserException.usage("--count must be 1 or more, not " + count + ".", null);
+        }
+        if (shell.settings().format() == Format.JSON && count == null && forMs == null) {
+            throw UserException.usage(
+                    "'watch' without --count or --for never ends, so it can't be one JSON document.", "-o ndjson");
+        }
+        byte[] watched = isPrefix && key.isEmpty() ? new byte[0] : Keys.of(key);
+        Rows rows = shell.writesTable()
+                ? null // A table waits for all its rows.
+                : shell.rows(
+                        "watch",
+                        Column.number("version"),
+                        Column.text("event"),
+                        Column.bytes("key"),
+                        Column.bytes("value"),
+                        Column.text("position"));
+        Connection connection = shell.client();
+        KeyEvent.Scope scope = isPrefix ? KeyEvent.Scope.PREFIX : KeyEvent.Scope.KEY;
+        try (Watch watch = connection.watch(scope, watched, from)) {
+            connection.await(watch.begun());
+            try (Stop stop = new Stop(shell)) {
+                tellBegin(watched);
+                boolean reachedCount = follow(connection, watch, stop, rows);
+                if (rows != null) {
+                    rows.after("position", watch.position());
+                    rows.close();
+                }
+                shell.note("To go on from here: " + shell.kvctl() + " watch --from " + watch.position()
+                        + (isPrefix ? " --prefix" : "") + (key.startsWith("-") ? " -- " : " ") + Keys.word(watched));
+                if (!reachedCount && !stop.isAsked()) {
+                    requireAvailable(connection, scope, watched);
+                }
+                return stop.code();
+            }
+        }
+    }
+
+    /**
+     * Fails unless all watched shards answer now, since otherwise a silent watch does not mean that nothing changed. The watch itself
+     * notices an outage only after a request timeout.
+     */
+    private static void requireAvailable(Connection connection, KeyEvent.Scope scope, byte[] watched) {
+        try (Watch probe = connection.watch(scope, watched, null)) {
+            connection.await(probe.begun());
+        }
+    }
+
+    private void tellBegin(byte[] watched) {
+        String what = !isPrefix
+                ? "the key " + Keys.name(watched)
+                : key.isEmpty() ? "all keys" : "the keys that begin with " + Keys.name(watched);
+        String doubt = "";
+        if (Keys.beforePattern(key) != null) {
+            doubt = " This is no pattern; --prefix follows all keys with the same beginning.";
+        } else if (shell.isRepl() && CommandTable.has(key)) {
+            doubt = " \\watch " + key + " would repeat the command.";
+        }
+        shell.note("Watching " + what + (shell.console().interactive() ? "; Ctrl-C ends it." : ".") + doubt);
+    }
+
+    /** Prints events until the watch is to end, and returns whether {@code --count} ended it. */
+    private boolean follow(Connection connection, Watch watch, Stop stop, Rows rows) {
+        long startNs = shell.time().nowNs();
+        outageReported = false;
+        long left = count == null ? Long.MAX_VALUE : count;
+        boolean isOver = false;
+        while (left > 0 && !isOver) {
+            CompletableFuture<List<KeyEvent>> next = watch.nextAsync();
+            isOver = !awaitEvents(next, watch, stop, startNs);
+            if (isOver) {
+                watch.close(); // Events that came at the last moment are behind the position, so they must be printed.
+            }
+            if (!isOver || !next.isCompletedExceptionally()) {
+                List<KeyEvent> events = next.isCompletedExceptionally() ? connection.await(next) : next.join();
+                print(events, watch.position(), rows);
+                left -= events.size();
+            }
+        }
+        return left <= 0;
+    }
+
+    /** Waits for {@code next} and reports outages meanwhile. Returns false if {@code --for} or a signal ends the wait. */
+    private boolean awaitEvents(CompletableFuture<?> next, Watch watch, Stop stop, long startNs) {
+        while (true) {
+            long leftMs = forMs == null ? Long.MAX_VALUE : forMs - (shell.time().nowNs() - startNs) / 1_000_000;
+            boolean isDone = stop.await(next, Math.min(leftMs, OUTAGE_CHECK_MS));
+            reportOutage(watch.outage());
+            if (isDone
+                    || leftMs <= OUTAGE_CHECK_MS
+                    || stop.isAsked()
+                    || Thread.currentThread().isInterrupted()) {
+                return isDone;
+            }
+        }
+    }
+
+    /** Prints one note when an outage begins and one when it ends. */
+    private void reportOutage(Optional<KvException> outage) {
+        if (outage.isPresent() && !outageReported) {
+            String summary =
+                    outage.get().code() == KvException.Code.UNREACHABLE ? "No node answers" : "The watch is stalled";
+            shell.note(summary + "; retrying. " + outage.get().getMessage());
+        } else if (outage.isEmpty() && outageReported) {
+            shell.note("The watch has resumed.");
+        }
+        outageReported = outage.isPresent();
+    }
+
+    /** Only the last event of a version has the position: a reader that went on from an earlier one would miss the others. */
+    private void print(List<KeyEvent> events, String position, Rows rows) {
+        for (int i = 0; i < events.size(); i++) {
+            KeyEvent event = events.get(i);
+            byte[] value = event.kind() == KeyEvent.Kind.PUT ? event.value() : null;
+            if (rows == null) {
+                line(event, value);
+            } else {
+                rows.row(
+                        event.version(),
+                        event.kind().word(),
+                        event.key(),
+                        value,
+                        i == events.size() - 1 ? position : null);
+            }
+        }
+        shell.console().flush();
+    }
+
+    private void line(KeyEvent event, byte[] value) {
+        Console console = shell.console();
+        String head = "version " + event.version() + "  ";
+        String kind = "%-6s  ".formatted(event.kind().word());
+        String rest = Bytes.shown(event.key(), false)
+                + (value == null ? "" : "  " + Bytes.shown(LargeText.firstSlice(value), false));
+        int room = Math.max(console.columns() / 2, console.columns() - head.length() - kind.length());
+        console.line(console.paint(Ink.DIM, head)
+                + console.paint(value == null ? Ink.YELLOW : Ink.GREEN, kind)
+                + TextWidth.cut(rest, room));
+    }
+}

@@ -1,0 +1,80 @@
+package kvctl.cli.command.deploy;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.stream.Collectors;
+import kvctl.node.topology.Topology;
+import kvctl.node.topology.TopologyException;
+import kvctl.text.UserException;
+
+/** The machines that nodes are to run on: those of {@code --hosts}, and otherwise those of the topology. */
+final class Machines {
+    private static final int SHOWN_NODES = 5;
+
+    private Machines() {}
+
+    /**
+     * @param hosts {@code NODE=HOST[:PORT]} each
+     * @throws UserException unless all nodes can reach each other there
+     */
+    static Topology place(Topology topology, List<String> hosts) {
+        Map<String, Topology.Node> named = new HashMap<>();
+        for (String each : hosts) {
+            Topology.Node node = node(topology, each);
+            if (named.put(node.name(), node) != null) {
+                throw UserException.usage("--hosts names " + node.name() + " twice.", null);
+            }
+        }
+        Topology placed = Bundle.moved(topology, node -> named.getOrDefault(node.name(), node));
+        List<Topology.Node> local =
+                placed.nodes().stream().filter(Topology.Node::isOnLoopback).toList();
+        boolean isOneMachine =
+                local.size() == placed.nodes().size() && (local.size() == 1 || named.size() == local.size());
+        if (!local.isEmpty() && !isOneMachine) {
+            throw UserException.usage(
+                    "The host of " + local.get(0).name() + " is " + local.get(0).host()
+                            + ", which other machines can't reach.",
+                    "name the machine of each node: --hosts " + example(placed.nodes(), named));
+        }
+        Map<String, String> taken = new HashMap<>();
+        for (Topology.Node node : placed.nodes()) {
+            String address =
+                    node.address().toLowerCase(Locale.ROOT).replaceFirst("^localhost:", Topology.DEFAULT_HOST + ":");
+            String other = taken.put(address, node.name());
+            if (other != null) {
+                throw UserException.usage(
+                        other + " and " + node.name() + " would both listen at " + node.address() + ".",
+                        "give one of them another port: --hosts " + node.name() + "=HOST:PORT");
+            }
+        }
+        return placed;
+    }
+
+    private static Topology.Node node(Topology topology, String word) {
+        String[] parts = word.split("=", 2);
+        try {
+            Topology.Node node =
+                    parts.length == 2 ? topology.node(parts[0].strip()).at(parts[1].strip()) : null;
+            if (node == null) {
+                throw UserException.usage(
+                        "--hosts takes NODE=HOST or NODE=HOST:PORT, not '" + word + "'.",
+                        "for example: --hosts " + topology.node(1).name() + "=10.0.0.1");
+            }
+            return node;
+        } catch (TopologyException e) {
+            throw UserException.usage(e.getMessage(), null);
+        }
+    }
+
+    private static String example(List<Topology.Node> nodes, Map<String, Topology.Node> named) {
+        List<Topology.Node> needed = nodes.stream()
+                .filter(node -> node.isOnLoopback() || named.containsKey(node.name()))
+                .toList();
+        return needed.stream()
+                .limit(SHOWN_NODES)
+                .map(node -> node.name() + "=" + (node.isOnLoopback() ? "HOST" : node.address()))
+                .collect(Collectors.joining(",", "", needed.size() > SHOWN_NODES ? ",..." : ""));
+    }
+}

@@ -1,0 +1,91 @@
+package kvctl.cli.command.deploy;
+
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import kvctl.node.topology.Topology;
+
+/** Nodes as services of the machines that the topology names: one unit for all, by the name of the node. */
+final class Systemd {
+    static final String UNIT = "kvctl@.service";
+
+    /** Without MemoryDenyWriteExecute: Java compiles while it runs. */
+    private static final String TEXT = """
+            # A node of cluster '%1$s', written by 'kvctl topology export --format systemd'. On each machine with a node, put
+            # the kvctl command into /usr/local/bin, and this file and topology.yaml into /etc/kvctl. Of certs/, copy only the
+            # five files that LoadCredential names below: a machine needs no key but that of its own node. Then run, with the
+            # name of the node on that machine:
+            #
+            #   systemctl link /etc/kvctl/kvctl@.service
+            #   systemctl enable --now kvctl@%2$s
+            [Unit]
+            Description=kvctl node %%i of cluster %1$s
+            Wants=network-online.target
+            After=network-online.target
+
+            [Service]
+            Type=notify
+            NotifyAccess=all
+            ExecStart=/usr/local/bin/kvctl node run --topology /etc/kvctl/topology.yaml --node %%i \\
+                --data /var/lib/kvctl/%%i --tls ${CREDENTIALS_DIRECTORY} --tokens ${CREDENTIALS_DIRECTORY}
+            Environment="KVCTL_JAVA_OPTS=%3$s"
+            LoadCredential=ca.pem:/etc/kvctl/certs/ca.pem
+            LoadCredential=%%i.pem:/etc/kvctl/certs/%%i.pem
+            LoadCredential=%%i-key.pem:/etc/kvctl/certs/%%i-key.pem
+            LoadCredential=admin.token:/etc/kvctl/certs/admin.token
+            LoadCredential=data.token:/etc/kvctl/certs/data.token
+            Restart=on-failure
+            RestartSec=2
+            TimeoutStopSec=30
+            LimitNOFILE=65536
+
+            DynamicUser=yes
+            StateDirectory=kvctl/%%i
+            StateDirectoryMode=0700
+            UMask=0077
+            CapabilityBoundingSet=
+            NoNewPrivileges=yes
+            ProtectSystem=strict
+            ProtectHome=yes
+            PrivateTmp=yes
+            PrivateDevices=yes
+            ProtectClock=yes
+            ProtectHostname=yes
+            ProtectKernelLogs=yes
+            ProtectKernelModules=yes
+            ProtectKernelTunables=yes
+            ProtectControlGroups=yes
+            RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK
+            RestrictNamespaces=yes
+            RestrictRealtime=yes
+            RestrictSUIDSGID=yes
+            LockPersonality=yes
+            SystemCallArchitectures=native
+            SystemCallFilter=@system-service
+
+            [Install]
+            WantedBy=multi-user.target
+            """;
+
+    private Systemd() {}
+
+    static Bundle of(Topology asked) {
+        Topology topology = Bundle.moved(asked, node -> node);
+        Topology.Node first = topology.nodes().get(0);
+        Map<String, String> files = new LinkedHashMap<>();
+        files.put(Bundle.TOPOLOGY, topology.toYaml());
+        files.put(UNIT, TEXT.formatted(topology.cluster(), first.name(), Bundle.javaOptions(first.settings())));
+        return new Bundle(
+                files,
+                false,
+                List.of(
+                        "kvctl cluster certs -f DIR/topology.yaml",
+                        "then, as here for " + first.name() + " on " + first.host() + ", for each node on its machine:",
+                        "  copy kvctl to /usr/local/bin, and DIR/" + Bundle.TOPOLOGY + " and DIR/" + UNIT
+                                + " to /etc/kvctl",
+                        "  copy only these from DIR/certs to /etc/kvctl/certs: "
+                                + String.join(" ", Bundle.secrets(first.name())),
+                        "  systemctl link /etc/kvctl/" + UNIT,
+                        "  systemctl enable --now kvctl@" + first.name()));
+    }
+}

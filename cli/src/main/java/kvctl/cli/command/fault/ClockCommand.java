@@ -1,0 +1,101 @@
+package kvctl.cli.command.fault;
+
+import java.util.Iterator;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.function.IntFunction;
+import kvctl.cli.core.options.Places;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.Fault;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "clock",
+        header = "Make the clock of a node jump, or run faster or slower.",
+        description =
+                "%nTimers of elections, heartbeats and leases run by it. Nothing that is promised by default depends on "
+                        + "it.",
+        footer = {
+            "  Move the clock of n1 forward by 5 seconds:",
+            "    kvctl clock n1 +5s",
+            "  Move it back:",
+            "    kvctl clock n1 back 5s",
+            "  Let the clock of a leader run 50 percent faster for 30 seconds:",
+            "    kvctl clock leader:g1 rate 1.5 --for 30s"
+        })
+public final class ClockCommand implements Callable<Integer> {
+    private static final int WHOLE = 1000;
+
+    private final Shell shell;
+
+    @Parameters(
+            index = "0",
+            paramLabel = "NODE",
+            description = "The nodes, separated by commas: names, leader:GROUP, leader-of:KEY, random or all.")
+    private String node;
+
+    @Parameters(
+            index = "1",
+            paramLabel = "WHAT",
+            completionCandidates = Names.class,
+            description = "+TIME, back TIME, or rate FACTOR.")
+    private String what;
+
+    @Parameters(
+            index = "2",
+            arity = "0..1",
+            paramLabel = "AMOUNT",
+            description = "For back: a time, such as 5s. For " + "rate: a factor from 0.01 to 100.")
+    private String amount;
+
+    @Mixin
+    private final FaultOptions options = new FaultOptions();
+
+    public ClockCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        IntFunction<Fault> rule = rule();
+        Places cluster = new Places(shell);
+        String made = what + (amount == null ? "" : " " + amount);
+        return new Injection(shell, cluster, options)
+                .run(links -> DiskCommand.ofNodes("clock", links.side(node), made, cluster, rule));
+    }
+
+    private IntFunction<Fault> rule() {
+        if (what.startsWith("+") && amount == null) {
+            int ms = DelayCommand.ms(what.substring(1));
+            return id -> new Fault.ClockJump(id, ms);
+        } else if (what.equals("back") && amount != null) {
+            int ms = DelayCommand.ms(amount);
+            return id -> new Fault.ClockJump(id, -ms);
+        } else if (what.equals("rate") && amount != null) {
+            int permille = permille();
+            return id -> new Fault.ClockRate(id, permille);
+        }
+        throw UserException.usage(
+                "Say how to change the clock: +TIME, back TIME or rate FACTOR.", "kvctl clock n1 +5s");
+    }
+
+    private int permille() {
+        double rate = amount.matches("[0-9]{1,3}(\\.[0-9]{1,3})?") ? Double.parseDouble(amount) * WHOLE : 0;
+        if (rate < Fault.RATE_MIN || rate > Fault.RATE_MAX) {
+            throw UserException.usage(
+                    "A clock's rate must be from 0.01 to 100, not '" + amount + "'.", "kvctl clock n1 rate 1.5");
+        }
+        return (int) Math.round(rate);
+    }
+
+    /** For completion. */
+    static final class Names implements Iterable<String> {
+        @Override
+        public Iterator<String> iterator() {
+            return List.of("+5s", "back", "rate").iterator();
+        }
+    }
+}

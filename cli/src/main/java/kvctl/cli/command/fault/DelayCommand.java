@@ -1,0 +1,71 @@
+package kvctl.cli.command.fault;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.Places;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.Fault;
+import kvctl.text.Durations;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "delay",
+        header = "Delay the messages on links, in order.",
+        footer = {
+            "  Delay what n1 sends to n2:",
+            "    kvctl delay 'n1>n2' 80ms --jitter 20ms",
+            "  Delay all messages for a minute:",
+            "    kvctl delay all 20ms --for 1m"
+        })
+public final class DelayCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(
+            arity = "1..*",
+            paramLabel = "LINK TIME",
+            description = "The links, as for 'cut', followed by the " + "delay, such as 80ms.")
+    private List<String> words;
+
+    @Option(names = "--jitter", paramLabel = "TIME", description = "Vary the delay by up to this time (default 0).")
+    private String jitter;
+
+    @Mixin
+    private final FaultOptions options = new FaultOptions();
+
+    public DelayCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        Places cluster = new Places(shell);
+        String amount = LinkCommand.amount("delay", words, "80ms");
+        int delayMs = ms(amount);
+        int jitterMs = jitter == null ? 0 : ms(jitter);
+        if (jitterMs > delayMs) {
+            throw UserException.usage("--jitter can't be longer than the delay, " + amount + ".", null);
+        }
+        String made = amount + (jitter == null ? "" : " --jitter " + jitter);
+        List<String> links = words.subList(0, words.size() - 1);
+        return new Injection(shell, cluster, options)
+                .run(all -> LinkCommand.bound(
+                        "delay",
+                        all,
+                        links,
+                        made,
+                        (from, to) -> new Fault.Delay(cluster.id(from), cluster.id(to), delayMs, jitterMs)));
+    }
+
+    /** A time that a fault can have. */
+    static int ms(String text) {
+        long ms = Durations.parseMs(text);
+        if (ms > Fault.MS_MAX) {
+            throw UserException.usage("'" + text + "' is too long: at most 1h.", null);
+        }
+        return (int) ms;
+    }
+}

@@ -1,0 +1,103 @@
+package kvctl.cli.command.fault;
+
+import java.util.Iterator;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.function.IntFunction;
+import kvctl.cli.core.options.Places;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.FaultSpec;
+import kvctl.protocol.Fault;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "disk",
+        header = "Make the disk of a node slow, full or failing.",
+        description = "%nslow TIME: each sync takes this much longer. full: no space is left, so the node accepts no "
+                + "writes. error: the next sync fails, and the node stops, because it is then unknown what "
+                + "is on the disk.",
+        footer = {
+            "  Make each sync of n2 50 ms slower:",
+            "    kvctl disk n2 slow 50ms",
+            "  Fill the disk of a leader for 10 seconds:",
+            "    kvctl disk leader:g1 full --for 10s",
+            "  Let the next sync of n2 fail:",
+            "    kvctl disk n2 error"
+        })
+public final class DiskCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(
+            index = "0",
+            paramLabel = "NODE",
+            description = "The nodes, separated by commas: names, leader:GROUP, leader-of:KEY, random or all.")
+    private String node;
+
+    @Parameters(
+            index = "1",
+            paramLabel = "WHAT",
+            completionCandidates = Names.class,
+            description = "slow, full or error.")
+    private String what;
+
+    @Parameters(
+            index = "2",
+            arity = "0..1",
+            paramLabel = "TIME",
+            description = "For slow: how much longer a sync " + "takes, such as 50ms.")
+    private String time;
+
+    @Mixin
+    private final FaultOptions options = new FaultOptions();
+
+    public DiskCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        IntFunction<Fault> rule = rule();
+        Places cluster = new Places(shell);
+        String made = what + (time == null ? "" : " " + time);
+        return new Injection(shell, cluster, options)
+                .run(links -> ofNodes("disk", links.side(node), made, cluster, rule));
+    }
+
+    private IntFunction<Fault> rule() {
+        if (what.equals("slow") == (time == null)) {
+            throw UserException.usage(
+                    time == null ? "'disk NODE slow' needs a time." : "'disk NODE " + what + "' takes no time.",
+                    "kvctl disk n2 slow 50ms");
+        }
+        if (what.equals("slow")) {
+            int ms = DelayCommand.ms(time);
+            if (ms > Fault.SYNC_MS_MAX) {
+                throw UserException.usage("A sync can take at most 1m longer, not " + time + ".", null);
+            }
+            return id -> new Fault.SlowDisk(id, ms);
+        }
+        return switch (what) {
+            case "full" -> Fault.FullDisk::new;
+            case "error" -> Fault.FailingDisk::new;
+            default -> throw UserException.usage("A disk can be made slow, full or error, not '" + what + "'.", null);
+        };
+    }
+
+    /** A rule in each of some nodes. */
+    static FaultSpec ofNodes(String verb, List<String> nodes, String made, Places cluster, IntFunction<Fault> rule) {
+        List<Fault> rules =
+                nodes.stream().map(name -> rule.apply(cluster.id(name))).toList();
+        return new FaultSpec(verb + " " + String.join(",", nodes) + " " + made, rules);
+    }
+
+    /** For completion. */
+    static final class Names implements Iterable<String> {
+        @Override
+        public Iterator<String> iterator() {
+            return List.of("slow", "full", "error").iterator();
+        }
+    }
+}

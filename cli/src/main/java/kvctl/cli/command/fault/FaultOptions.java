@@ -1,0 +1,47 @@
+package kvctl.cli.command.fault;
+
+import java.util.concurrent.ThreadLocalRandom;
+import kvctl.text.Durations;
+import kvctl.text.UserException;
+import picocli.CommandLine.Option;
+
+/** Options that all commands that make faults have. */
+final class FaultOptions {
+    private static final int SEEDS = 1_000_000;
+
+    @Option(names = "--for", paramLabel = "TIME", description = "Heal the fault after this time (default: it stays).")
+    private String forText;
+
+    @Option(names = "--seed", paramLabel = "N", description = "Determines all random choices (default: random).")
+    private Long seed;
+
+    @Option(
+            names = "--follow",
+            description = "If leaders or followers are named: keep running, and move the fault whenever the role "
+                    + "moves, until --for is over or on Ctrl-C; then heal it.")
+    private boolean follow;
+
+    long forMs() {
+        long ms = forText == null ? 0 : Durations.parseMs(forText);
+        if (forText != null && ms == 0) {
+            throw UserException.usage("--for must be longer than 0.", null);
+        }
+        return ms;
+    }
+
+    long seed() {
+        if (seed == null) {
+            seed = (long) ThreadLocalRandom.current().nextInt(SEEDS);
+        }
+        return seed;
+    }
+
+    boolean follow() {
+        return follow;
+    }
+
+    /** As words behind the command, so that it can be repeated. */
+    String text() {
+        return " --seed " + seed() + (forText == null ? "" : " --for " + forText);
+    }
+}

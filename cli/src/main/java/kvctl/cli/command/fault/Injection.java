@@ -1,0 +1,131 @@
+package kvctl.cli.command.fault;
+
+import java.util.List;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.function.Function;
+import java.util.random.RandomGenerator;
+import kvctl.cli.core.options.NodeSelector;
+import kvctl.cli.core.options.Places;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.FaultSpec;
+import kvctl.cluster.RunningFaults;
+import kvctl.cluster.RunningFaults.Question;
+import kvctl.protocol.Request;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+
+/**
+ * Puts one fault in force: tells each node that has a part in it, sends probes over the links that were cut, and says
+ * what came of it. The fault has one id in all nodes.
+ */
+final class Injection {
+    private static final long LOOK_MS = 200;
+
+    private final Shell shell;
+    private final Places places;
+    private final RunningFaults faults;
+    private final FaultOptions options;
+
+    Injection(Shell shell, Places places, FaultOptions options) {
+        this.shell = shell;
+        this.places = places;
+        this.faults = places.faults();
+        this.options = options;
+    }
+
+    /** Makes the fault that {@code bind} says, without options in its text; asked again when it follows roles. */
+    int run(Function<Links, FaultSpec> bind) {
+        long forMs = options.forMs();
+        FaultSpec bound = bind(bind);
+        String id = FaultIds.next(shell, FaultList.of(places));
+        long madeNs = shell.time().nowNs();
+        Set<String> silent = tell(id, bound, forMs);
+        RunningFaults.Proof proof = faults.prove(bound, silent, madeNs);
+        boolean isOver = forMs > 0 && shell.time().nowNs() - madeNs >= forMs * 1_000_000;
+        if (proof.open() > 0 && isOver) {
+            proof = new RunningFaults.Proof(0, 0); // The probes may have been sent when it had healed by itself.
+        }
+        show(id, bound, forMs, silent, proof);
+        if (proof.open() > 0) {
+            throw new UserException(
+                    ExitCode.EXPECTATION,
+                    id + " does not work: " + proof.open() + " of " + proof.cuts()
+                            + " cut links still let messages through.",
+                    "kvctl faults; kvctl heal " + id);
+        }
+        if (options.follow()) {
+            follow(id, bound, bind, forMs);
+        }
+        return 0;
+    }
+
+    /** The same seed means the same nodes each time. */
+    private FaultSpec bind(Function<Links, FaultSpec> bind) {
+        RandomGenerator random = new SplittableRandom(options.seed());
+        return bind.apply(new Links(places.nodes(), new NodeSelector(places, random)));
+    }
+
+    private Set<String> tell(String id, FaultSpec bound, long forMs) {
+        return faults.tell(id, new FaultSpec(bound.text() + options.text(), bound.rules()), forMs, options.seed());
+    }
+
+    private void show(String id, FaultSpec bound, long forMs, Set<String> silent, RunningFaults.Proof proof) {
+        try (Rows rows = shell.row(
+                "fault",
+                Column.text("id"),
+                Column.text("fault"),
+                Column.number("rules"),
+                Column.number("seed"),
+                Column.ms("for_ms", "FOR"),
+                Column.text("verified"))) {
+            String probed = proof.cuts() == 0
+                    ? null
+                    : proof.open() == 0 ? "verified" : proof.cuts() - proof.open() + " of " + proof.cuts();
+            rows.row(id, bound.text(), bound.rules().size(), options.seed(), forMs == 0 ? null : forMs, probed);
+        }
+        for (String node : silent) {
+            shell.note(node + " does not respond; the fault works only at the other ends of its links.");
+        }
+        if (!options.follow()) {
+            shell.note("undo: kvctl heal " + id);
+        }
+    }
+
+    // --- following roles ---
+
+    private void follow(String id, FaultSpec first, Function<Links, FaultSpec> bind, long forMs) {
+        FaultSpec now = first;
+        long endNs = shell.time().nowNs() + forMs * 1_000_000;
+        try {
+            while (forMs == 0 || shell.time().nowNs() < endNs) {
+                shell.pause(LOOK_MS);
+                places.refresh();
+                FaultSpec next = rebound(bind, now);
+                if (!next.rules().equals(now.rules())) {
+                    Set<String> before = faults.concerned(now);
+                    before.removeAll(faults.concerned(next));
+                    places.ask(before.stream()
+                            .map(node -> new Question(node, new Request.HealFaults(id)))
+                            .toList());
+                    tell(id, next, forMs);
+                    shell.note(id + " is now " + next.text());
+                    now = next;
+                }
+            }
+        } finally {
+            faults.heal(List.of(id));
+        }
+    }
+
+    /** As it was, while no node leads. */
+    private FaultSpec rebound(Function<Links, FaultSpec> bind, FaultSpec now) {
+        try {
+            return bind(bind);
+        } catch (UserException e) {
+            return now;
+        }
+    }
+}

@@ -1,0 +1,61 @@
+package kvctl.cli.command.fault;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.Places;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.Fault;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "reorder",
+        header = "Deliver some messages on links later than those sent after them.",
+        footer = {
+            "  Reorder 20 percent of the messages between n1 and n2:",
+            "    kvctl reorder n1-n2 20%%",
+            "  Hold messages back for up to a second:",
+            "    kvctl reorder all 10%% --within 1s"
+        })
+public final class ReorderCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(
+            arity = "1..*",
+            paramLabel = "LINK CHANCE",
+            description = "The links, as for 'cut', followed by the percentage of messages to hold back, such as 20%%.")
+    private List<String> words;
+
+    @Option(
+            names = "--within",
+            paramLabel = "TIME",
+            defaultValue = "100ms",
+            description = "The longest time a message is held back (default 100ms).")
+    private String within;
+
+    @Mixin
+    private final FaultOptions options = new FaultOptions();
+
+    public ReorderCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        Places cluster = new Places(shell);
+        String amount = LinkCommand.amount("reorder", words, "20%");
+        int chance = LinkCommand.chance(amount);
+        int withinMs = DelayCommand.ms(within);
+        List<String> links = words.subList(0, words.size() - 1);
+        String made = amount + " --within " + within;
+        return new Injection(shell, cluster, options)
+                .run(all -> LinkCommand.bound(
+                        "reorder",
+                        all,
+                        links,
+                        made,
+                        (from, to) -> new Fault.Reorder(cluster.id(from), cluster.id(to), chance, withinMs)));
+    }
+}

@@ -1,0 +1,45 @@
+package kvctl.cli.command.fault;
+
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.Places;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.SlowMotion;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "slow",
+        header = "Run the cluster in slow motion, so that you can follow an election.",
+        description =
+                "%nThe clocks of all nodes run slower, and each message between nodes takes 150 ms. Nodes that are started "
+                        + "later are slowed down, too. It is listed as the fault 'slow'; 'heal' and 'mend' end it.",
+        footer = {"  Run ten times slower:", "    kvctl slow", "  Go back to normal speed:", "    kvctl slow off"})
+public final class SlowCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "FACTOR",
+            defaultValue = "10",
+            description = "How many times slower, up to 1000 (default 10); or off.")
+    private String word;
+
+    public SlowCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        int factor = SlowMotion.factor(word);
+        SlowMotion.set(new Places(shell).faults(), factor);
+        try (Rows rows = shell.done("slow", Column.number("times_slower"))) {
+            rows.row(factor);
+        }
+        if (factor > 1) {
+            shell.note("undo: kvctl slow off");
+        }
+        return 0;
+    }
+}

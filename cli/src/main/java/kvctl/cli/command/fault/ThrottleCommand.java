@@ -1,0 +1,61 @@
+package kvctl.cli.command.fault;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.Places;
+import kvctl.cli.core.options.Rates;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.Fault;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "throttle",
+        header = "Limit the bytes per second on links between programs with a port of their own.",
+        footer = {
+            "  Let 64 KiB per second pass in each direction between n1 and n2:",
+            "    kvctl throttle n1-n2 64KiB/s",
+            "  Slow down all that the leader sends, for a minute:",
+            "    kvctl throttle 'leader:g1>all' 1KiB/s --for 1m"
+        })
+public final class ThrottleCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(
+            arity = "1..*",
+            paramLabel = "LINK RATE",
+            description = "The links, as for 'cut', followed by the bytes per second, such as 64KiB/s.")
+    private List<String> words;
+
+    @Mixin
+    private final FaultOptions options = new FaultOptions();
+
+    public ThrottleCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        Places cluster = new Places(shell);
+        String amount = LinkCommand.amount("throttle", words, "64KiB/s");
+        long rate = Rates.parse(amount);
+        if (rate > Fault.BYTES_PER_S_MAX) {
+            throw UserException.usage("'" + amount + "' is too fast; 1GiB/s is the limit.", null);
+        }
+        if (!shell.isOfPrograms()) { // Nodes of earlier releases would hang up on a fault that they don't know.
+            throw UserException.usage(
+                    "'throttle' needs programs with a port of their own, and this cluster has kvctl's own nodes.",
+                    "kvctl delay n1-n2 80ms slows down a link of any cluster");
+        }
+        List<String> links = words.subList(0, words.size() - 1);
+        return new Injection(shell, cluster, options)
+                .run(all -> LinkCommand.bound(
+                        "throttle",
+                        all,
+                        links,
+                        amount,
+                        (from, to) -> new Fault.Throttle(cluster.id(from), cluster.id(to), (int) rate)));
+    }
+}

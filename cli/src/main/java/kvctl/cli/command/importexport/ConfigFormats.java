@@ -1,0 +1,153 @@
+package kvctl.cli.command.importexport;
+
+import java.io.IOException;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import kvctl.text.UserException;
+
+/** Recognizes {@code .env} and {@code .properties} files by the options, the file name or the first lines. */
+final class ConfigFormats {
+    static final String FORMAT_HINT = "name the format with --format env or --format properties";
+
+    private static final Pattern ASSIGNMENT = Pattern.compile(
+            "\\h*+(?<export>export\\h++)?(?<name>[\\p{L}\\p{N}_][-\\p{L}\\p{N}_./\\[\\]]*+)(?<space>\\h*+)=(?<value>.*)",
+            Pattern.DOTALL);
+
+    /** The name of a file may suggest a configuration format although {@code export} wrote a table into it. */
+    private static final Pattern TABLE_HEADER = Pattern.compile("(?i)\"?key\"?[\t,;].*value.*");
+
+    private static final Pattern CONFIG_KEY = Pattern.compile("export\\h|[#!]");
+
+    /** Single quotes, an inline comment, a properties escape, a continuation, or a value that a table would decode. */
+    private static final Pattern CONFIG_VALUE =
+            Pattern.compile("^'.*'$|\\h#|\\\\([:=]|u\\p{XDigit}{4})|(^|\\h)\\\\$|^base64:|^\".*\\\\[nrt\"]");
+
+    private ConfigFormats() {}
+
+    /** Returns a reader for the text, or null if the text is in neither format. */
+    static Entries open(Letters text, Form.Choice choice, Set<String> remarks) throws IOException {
+        if (choice.is("env")) {
+            return new EnvEntries(text, false, remarks);
+        } else if (choice.isProperties()) {
+            if (choice.format() == null && choice.separator() != null) {
+                remarks.add(
+                        "Because of its name, the file was read in the properties format, where a key ends at the first "
+                                + "=, : or space. To split lines only at the separator, add --format csv.");
+            }
+            boolean isTable =
+                    choice.isOpen() && TABLE_HEADER.matcher(text.restAhead()).matches();
+            return isTable ? null : new PropertiesEntries(text);
+        } else if (!choice.isOpen() && !choice.separatesAtEquals()) {
+            return null;
+        }
+        List<String> lines = text.linesAhead(ConfigFormats::isCommentOrEmpty);
+        String first = lines.stream()
+                .filter(line -> !isCommentOrEmpty(line))
+                .findFirst()
+                .orElse("");
+        if (choice.hasName(".*[.]env|[.]env[.].*|[.]envrc") && first.matches("(?s)|\\h*export\\h.*|[^\t,;=]*=.*")) {
+            return new EnvEntries(text, false, remarks);
+        }
+        Matcher assignment = ASSIGNMENT.matcher(first);
+        if (!assignment.matches() || first.matches("(?i)sep=.") || choice.hasName(".*[.](csv|tsv|tab)")) {
+            return null;
+        }
+        boolean hasConfigSyntax = assignment.group("export") != null || isCommentOrEmpty(lines.get(0));
+        if (choice.isOpen()) {
+            rejectLopsidedEquals(text, assignment, lines.indexOf(first));
+        }
+        return hasConfigSyntax || choice.isOpen() && !isTableRow(text, assignment)
+                ? new EnvEntries(text, true, remarks)
+                : null;
+    }
+
+    private static boolean isAssignment(String line) {
+        return ASSIGNMENT.matcher(line).matches();
+    }
+
+    static boolean isCommentOrEmpty(String line) {
+        String content = Letters.stripped(line);
+        return content.isEmpty() || content.startsWith("#") || content.startsWith("!");
+    }
+
+    /** Rejects {@code sum =1+2}, which may also be a key, a space and a value. */
+    private static void rejectLopsidedEquals(Letters text, Matcher assignment, int linesBelow) {
+        if (!assignment.group("space").isEmpty()
+                && !assignment.group("value").matches("(?s)\\h.*")
+                && !assignment.group("space").contains("\t")) {
+            throw text.error(
+                    new Letters.Place(text.place().line() + linesBelow, 1),
+                    "Is the = part of the value?",
+                    "if so, add --format lines; if not, " + FORMAT_HINT);
+        }
+    }
+
+    /**
+     * Returns whether the first line, such as {@code id=5,Ann}, is the row of a table whose key contains {@code =}.
+     *
+     * @throws UserException if the following lines do not decide it either
+     */
+    private static boolean isTableRow(Letters text, Matcher first) throws IOException {
+        String value = first.group("value");
+        if (first.group("space").contains("\t") && !value.startsWith(" ")
+                || value.matches("(?s)[^\t\"']*\t++[^#].*|=?[,;|].+")) {
+            return true;
+        }
+        int separator =
+                value.chars().filter(c -> ",;|".indexOf(c) >= 0).findFirst().orElse(-1);
+        if (separator < 0 || !first.group("space").isEmpty() || value.matches("(?s)[\"'].*|[^,;|]*\\h#.*")) {
+            return false;
+        }
+        Set<String> names = new HashSet<>();
+        for (String line :
+                text.linesAhead(each -> each.isBlank() || isAssignment(each) && each.indexOf(separator) >= 0)) {
+            if (line.isBlank()) {
+                continue;
+            } else if (isCommentOrEmpty(line) || line.indexOf(separator) < 0) {
+                return false;
+            }
+            Matcher assignment = ASSIGNMENT.matcher(line);
+            if (!assignment.matches() || !names.add(assignment.group("name"))) {
+                return true;
+            }
+        }
+        throw text.error(
+                text.place(),
+                "Where does the key end: at = or " + Letters.shown(separator) + "?",
+                "if at the =, " + FORMAT_HINT + "; if not, add --separator '" + (char) separator + "'");
+    }
+
+    /**
+     * Wraps the reader of a table with the separator {@code =}, to reject the syntax of configuration files, which would otherwise be
+     * stored as text.
+     */
+    static Entries rejectConfigSyntax(Letters text, boolean isPadded, Entries table) {
+        return () -> {
+            text.skipLineEnds();
+            while (text.peek() != Letters.END && text.restAhead().isBlank()) {
+                text.rest();
+                text.skipLineEnds();
+            }
+            checkRow(text, isPadded);
+            return table.next();
+        };
+    }
+
+    private static void checkRow(Letters text, boolean isPadded) throws IOException {
+        String[] cells = text.restAhead().split("=", 2);
+        String key = cells[0];
+        String value = cells.length < 2 ? "" : cells[1];
+        if (CONFIG_KEY.matcher(key.strip()).lookingAt()
+                || CONFIG_VALUE.matcher(value.strip()).find() && !value.matches("\\h*\"[^\\\\]*\"\\h*")
+                || !isPadded && key.endsWith(" ")) {
+            throw unexpectedConfigLine(text, text.place(), "--format csv --separator = reads it as a row of a table");
+        }
+    }
+
+    static UserException unexpectedConfigLine(Letters text, Letters.Place start, String otherwise) {
+        return text.error(start, "Is this a line of a .env or .properties file?", FORMAT_HINT + "; " + otherwise);
+    }
+}

@@ -1,0 +1,173 @@
+package kvctl.cli.command.importexport;
+
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.ReadOptions;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.Output;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.WholeFile;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.Words;
+import kvctl.client.Scan;
+import kvctl.protocol.Response;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.FileError;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "export",
+        header = "Write keys and values in a form that 'import' can read.",
+        description =
+                "%nWrites all keys, or those with a prefix, in order, to standard output or a file. The format is "
+                        + "TSV, unless -o or the file's name says json, ndjson or csv. Each shard is read "
+                        + "linearizably; different shards may be read at different moments. A key with an end is written "
+                        + "with the milliseconds that it has left, as ttl_ms.",
+        footer = {
+            "  Save all keys to a file:",
+            "    kvctl export --out all.tsv",
+            "  Save the keys that begin with user:",
+            "    kvctl export user: --out users.csv",
+            "  Copy all keys to another cluster:",
+            "    kvctl export | kvctl -c other import -"
+        })
+public final class Export implements Callable<Integer> {
+    /** What somebody means who takes the prefix for a place to write to. */
+    private static final String FILE_NAME = "-|(~|[.]{1,2})?/.*|.*[.][A-Za-z][A-Za-z0-9]{1,7}";
+
+    private static final long GAVE_UP = -1;
+
+    /**
+     * The ways to write the time that keys have left. A table without such keys keeps its released columns, and its header is written
+     * before it is known whether there are any.
+     */
+    private enum Ends {
+        COLUMN,
+        /** A further cell in the rows of keys with an end, where the header can't be taken back. */
+        CELL,
+        /** The first key with an end stops the export, so that it can begin again with the column. */
+        GIVE_UP
+    }
+
+    private final Shell shell;
+
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "PREFIX",
+            description = "Write only keys that begin with this; all keys " + "if missing.")
+    private String prefix = "";
+
+    @Option(
+            names = "--out",
+            paramLabel = "FILE",
+            description = "Write to this file. An existing file is replaced when the new one is complete.")
+    private String out;
+
+    @Option(names = "--read", paramLabel = "LEVEL", description = ReadOptions.LEVEL)
+    private String level;
+
+    @Option(names = "--from-node", paramLabel = "NODE", description = ReadOptions.NODE)
+    private String node;
+
+    public Export(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        out = "-".equals(out) ? null : out;
+        Format format = shell.settings().format();
+        if (format == Format.AUTO) {
+            shell.apply(shell.settings().withFormat(usual()));
+        } else if (format == Format.TABLE) {
+            throw UserException.usage(
+                    "'import' can't read tables.", "choose -o tsv, csv, json or ndjson; kvctl scan shows a table");
+        }
+        Output output = shell.settings().output();
+        boolean isJson = output.format().isJson();
+        boolean canBeginAgain = out != null && output.header() && !WholeFile.isStream(Path.of(out));
+        Ends ends = isJson ? Ends.COLUMN : canBeginAgain ? Ends.GIVE_UP : Ends.CELL;
+        long keys = out == null ? write(ends) : writeFile(ends);
+        if (keys == GAVE_UP) {
+            keys = writeFile(Ends.COLUMN);
+        }
+        if (out != null) {
+            shell.note(String.format("%,d %s written to %s.", keys, keys == 1 ? "key" : "keys", out));
+        }
+        if (keys == 0 && prefix.matches(FILE_NAME)) {
+            shell.note("No key begins with '" + prefix + "'. To write a file: " + shell.kvctl() + " export --out "
+                    + (prefix.equals("-") ? "FILE" : Words.quoted(prefix)));
+        }
+        return 0;
+    }
+
+    /** By the name of the file, or the one that is quickest to read. */
+    private Format usual() {
+        for (Format each : List.of(Format.CSV, Format.NDJSON, Format.JSON)) {
+            if (out != null && out.toLowerCase(Locale.ROOT).endsWith("." + each.word())) {
+                return each;
+            }
+        }
+        return Format.TSV;
+    }
+
+    private long writeFile(Ends ends) {
+        Console console = shell.console();
+        try (WholeFile file = WholeFile.to(Path.of(out))) {
+            Console.Target before = console.redirect(new Console.Target(new BufferedOutputStream(file), false));
+            long keys;
+            try {
+                keys = write(ends);
+            } finally {
+                console.restore(before);
+            }
+            if (keys != GAVE_UP) {
+                file.end();
+            }
+            return keys;
+        } catch (IOException e) {
+            throw new UserException(ExitCode.OUTPUT, "Cannot write " + out + ": " + FileError.why(e) + ".", null, e);
+        }
+    }
+
+    /** Writes nothing before the first answer, and no end without the last one: half a result must not look whole. */
+    private long write(Ends ends) {
+        Connection connection = shell.client();
+        Scan scan = connection.scan(Bytes.of(prefix), new byte[0], Long.MAX_VALUE, ReadOptions.of(shell, level, node));
+        List<Response.Row> page = connection.await(scan.next());
+        Column[] columns = {Column.bytes("key"), Column.number("version"), Column.bytes("value"), Column.TTL};
+        Rows rows = shell.rows("scan", Arrays.copyOf(columns, ends == Ends.COLUMN ? 4 : 3));
+        long keys = 0;
+        while (!page.isEmpty()) {
+            if (ends == Ends.GIVE_UP && Response.Row.anyEnds(page)) {
+                return GAVE_UP;
+            }
+            for (Response.Row row : page) {
+                if (ends == Ends.COLUMN) {
+                    rows.row(row.key(), row.version(), row.value(), Column.ttl(row.ttlMs()));
+                } else if (row.ttlMs() == 0) {
+                    rows.row(row.key(), row.version(), row.value());
+                } else {
+                    rows.longerRow(row.key(), row.version(), row.value(), Entry.TTL_CELL + row.ttlMs());
+                }
+            }
+            keys += page.size();
+            page = connection.await(scan.next());
+        }
+        rows.close();
+        connection.tellNone(keys, prefix);
+        return keys;
+    }
+}

@@ -1,0 +1,147 @@
+package kvctl.cli.command.importexport;
+
+import java.io.IOException;
+import java.util.Locale;
+import java.util.Set;
+import java.util.regex.Pattern;
+import kvctl.cli.core.syntax.CommandTable;
+import kvctl.text.OddCharacter;
+
+/** Lines of a key, blanks, and its value, which goes to the end of the line. */
+final class LineEntries implements Entries {
+    private static final String KEEPS = "--format lines reads every line as it is";
+    private static final String RUNS = "to run commands such as 'put city Delhi': kvctl -f FILE; ";
+
+    /** What lines begin with that were copied from a terminal, or written for Redis. */
+    private static final Set<String> COMMANDS = Set.of("kvctl", "set", "del");
+
+    /** What stands before each line of a list, a mail or a terminal. */
+    private static final Pattern MARK =
+            Pattern.compile("[0-9]+[.)]|[-*+>$%\u2022\u2023\u25aa\u25cb\u25cf\u25e6\u00b7\u00bb\u2013\u2014]+");
+
+    private final Letters text;
+    private final boolean isSure;
+    private final Set<String> remarks;
+    private boolean hasToldOdd;
+
+    /** @param isSure the user said that it is this form: nothing needs to be asked back */
+    LineEntries(Letters text, boolean isSure, Set<String> remarks) {
+        this.text = text;
+        this.isSure = isSure;
+        this.remarks = remarks;
+    }
+
+    @Override
+    public Entry next() throws IOException {
+        while (true) {
+            text.skipLineEnds();
+            skipBlanks();
+            if (text.peek() == Letters.END) {
+                return null;
+            }
+            if (text.isAtLineEnd()) {
+                continue;
+            }
+            Letters.Place start = text.place();
+            if (!isSure && text.peek() == '#') {
+                text.rest();
+                remarks.add("Lines that begin with # were skipped as comments.");
+                continue;
+            }
+            return entry(start);
+        }
+    }
+
+    /** On a screen all blanks are the same. */
+    private boolean isBlank(int c) {
+        return isSure ? c == ' ' || c == '\t' : Letters.isBlank(c);
+    }
+
+    private void skipBlanks() throws IOException {
+        while (isBlank(text.peek())) {
+            text.next();
+        }
+    }
+
+    private Entry entry(Letters.Place start) throws IOException {
+        StringBuilder key = new StringBuilder();
+        while (!text.isAtLineEnd() && !isBlank(text.peek())) {
+            text.add(key, text.next(), start);
+        }
+        skipBlanks();
+        Letters.Place valueStart = text.place();
+        String value = text.rest();
+        if (value.isEmpty()) {
+            String hint = "in CSV a value may be empty: key,value";
+            throw text.missing(start, key.toString(), "There is no value after the key.", hint);
+        }
+        if (!isSure) {
+            refuseMarks(text, start, key.toString(), value);
+            refuseDoubt(start, key.toString(), value);
+            text.refuseUnseen(start, key.toString(), true, KEEPS);
+            text.refuseUnseen(valueStart, value, false, KEEPS);
+            tellOdd(start, value);
+        }
+        return Entry.of(text, start, CellEntries.bytes(key.toString()), CellEntries.bytes(value));
+    }
+
+    /**
+     * A command is no data, and what marks a line is no key, or one of them would take the place of all others.
+     *
+     * @param first word of the line
+     * @param rest what stands behind it
+     */
+    static void refuseMarks(Letters text, Letters.Place start, String first, String rest) {
+        if (isCommand(rest.split("[ \t]", 2)[0]) && first.matches(".*[$%>]|.+#")) {
+            throw text.error(start, "Is '" + first + "' the prompt of a terminal, or a key?", RUNS + KEEPS);
+        } else if (MARK.matcher(first).matches()) {
+            throw text.error(
+                    start,
+                    "Is '" + first + "' a key, or a mark in front of the line, as in lists, mails and terminals?",
+                    "remove it if it is only a mark; --format lines, csv or tsv reads every line as it is");
+        }
+    }
+
+    /** It may begin a command that reads or writes a key, in a file that holds a script. */
+    private static boolean isCommand(String word) {
+        String name = word.toLowerCase(Locale.ROOT);
+        CommandTable.Row row = CommandTable.of(name);
+        return COMMANDS.contains(name)
+                || row != null && row.isForPage() && !row.effect().takesTime();
+    }
+
+    /** Inside of a value it may be meant, as before a unit; but nobody finds it there who doesn't know. */
+    private void tellOdd(Letters.Place start, String value) {
+        int odd = hasToldOdd ? -1 : Letters.unseen(value, 0);
+        if (odd >= 0) {
+            hasToldOdd = true;
+            remarks.add("The value in line " + start.line() + " contains " + OddCharacter.called(value.charAt(odd))
+                    + ", which was kept.");
+        }
+    }
+
+    private void refuseDoubt(Letters.Place start, String key, String value) {
+        int odd = Letters.lookalike(key);
+        if (key.equals("export") && value.contains("=")
+                || key.endsWith("\\") && value.contains("=")
+                || value.matches("(?s)[=:]\\h.*")) {
+            throw ConfigFormats.unexpectedConfigLine(text, start, KEEPS);
+        } else if (isCommand(key)) {
+            throw text.error(start, "Is '" + key + "' a command or a key?", RUNS + KEEPS);
+        } else if (key.equals("|")) {
+            String hint = "name the columns in the first line of the file: | key | value |; " + KEEPS;
+            throw text.error(start, "Is this a row of a table?", hint);
+        } else if (odd >= 0) {
+            throw text.odd(start, key, odd, KEEPS);
+        } else if (key.indexOf('=') >= 0) {
+            throw text.error(
+                    start, "Does the key end at the = or at the blank?", "if at the =, add --separator =; " + KEEPS);
+        } else if (key.endsWith(":")) {
+            throw text.error(start, "Is the colon part of the key?", "--separator : leaves it out; " + KEEPS);
+        } else if (Letters.isQuoted(value) || Letters.isQuoted(key)) {
+            String what = Letters.isQuoted(value) ? "value" : "key";
+            String off = value.startsWith("\"") ? "--separator ' ' removes them; " : "remove them if not; ";
+            throw text.error(start, "Are the quotes part of the " + what + "?", off + KEEPS);
+        }
+    }
+}

@@ -1,0 +1,93 @@
+package kvctl.cli.command.importexport;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import kvctl.text.Bytes;
+import kvctl.text.UserException;
+
+/** Handles the rows above the header of a table, which would otherwise be stored as keys together with the header. */
+final class TitleRows {
+    /** A row of {@code key} and {@code value} after this line is data. */
+    private static final int MAX_HEADER_LINE = 20;
+
+    private TitleRows() {}
+
+    /**
+     * Skips to the header if there is one and no row above it has more than one cell.
+     *
+     * @throws UserException if the rows above a header may be data, and the user named no format
+     */
+    static void skip(Letters text, Form.Choice choice, String separators, Set<String> remarks) throws IOException {
+        List<String> lines = text.linesAhead(line -> line.matches("(?s)|.*[,;\t]"));
+        for (int i = 0; i < lines.size() && text.place().line() + i <= MAX_HEADER_LINE; i++) {
+            for (char separator : separators.toCharArray()) {
+                List<String> cells = Form.names(lines.get(i), separator);
+                if (i == 0 && Form.isHeader(cells)) {
+                    return;
+                } else if (separator != '=' && isLaterHeader(cells, separator)) {
+                    skipAbove(text, choice, lines.subList(0, i), separators.replace(" ", "") + separator, remarks);
+                    return;
+                }
+            }
+            if (lines.get(i).chars().filter(c -> c == '"').count() % 2 != 0) {
+                return; // The following lines may be part of a quoted cell.
+            }
+        }
+    }
+
+    /** Stricter than the test of the first line, because a value may contain the two words, and an exported row has a version. */
+    private static boolean isLaterHeader(List<String> cells, char separator) {
+        return Form.isHeader(cells)
+                && cells.get(0).matches("[-#\\p{L}\\p{N}_]*")
+                && cells.stream().noneMatch(cell -> cell.matches("[0-9]+"))
+                && (separator != ' ' || countFilled(cells) == 2);
+    }
+
+    private static void skipAbove(
+            Letters text, Form.Choice choice, List<String> rows, String separators, Set<String> remarks)
+            throws IOException {
+        int headerLine = text.place().line() + rows.size();
+        if (rows.stream().allMatch(row -> isTitle(row, separators))) {
+            for (int i = 0; i < rows.size(); i++) {
+                text.rest();
+                text.skipLineEnd();
+            }
+            remarks.add("The title above the header in line " + headerLine + " was skipped.");
+        } else if (choice.format() == null) {
+            throw possibleTitle(text, text.place(), headerLine);
+        }
+    }
+
+    /** Returns whether the row is a heading, or has at most one cell whichever of the separators the text uses. */
+    private static boolean isTitle(String row, String separators) {
+        return row.startsWith("# ")
+                || separators.chars().allMatch(separator -> countFilled(Form.names(row, (char) separator)) <= 1);
+    }
+
+    private static long countFilled(List<String> cells) {
+        return cells.stream().filter(cell -> !cell.isEmpty()).count();
+    }
+
+    /** Wraps the reader of a text without a header, to reject a header that had not yet arrived from a pipe during {@link #skip}. */
+    static Entries rejectLateHeader(Letters text, Entries entries) {
+        Letters.Place start = text.place();
+        return () -> {
+            Entry entry = entries.next();
+            if (entry != null
+                    && entry.line() <= MAX_HEADER_LINE
+                    && Bytes.text(entry.key()).equalsIgnoreCase("key")
+                    && Bytes.text(entry.value()).equalsIgnoreCase("value")) {
+                throw possibleTitle(text, start, entry.line());
+            }
+            return entry;
+        };
+    }
+
+    private static UserException possibleTitle(Letters text, Letters.Place start, int headerLine) {
+        return text.error(
+                start,
+                "Is this a title row? Line " + headerLine + " looks like a header.",
+                "delete the lines above the header; if all lines are data, add --format csv, tsv or lines");
+    }
+}

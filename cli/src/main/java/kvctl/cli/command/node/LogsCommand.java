@@ -1,0 +1,135 @@
+package kvctl.cli.command.node;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.NodeSelector;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.Words;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.Home;
+import kvctl.cluster.process.LogTail;
+import kvctl.cluster.process.NodeLauncher;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "logs",
+        header = "Show the latest log lines of one node, or of all nodes.",
+        footer = {
+            "  Show the latest lines of all nodes:",
+            "    kvctl cluster logs",
+            "  Show the last 200 lines of n2:",
+            "    kvctl cluster logs n2 -n 200",
+            "  Follow the logs until Ctrl-C:",
+            "    kvctl cluster logs --follow"
+        })
+final class LogsCommand implements Callable<Integer> {
+    private static final long STEP_MS = 200;
+
+    private final Shell shell;
+
+    @Parameters(
+            paramLabel = "NODE",
+            arity = "0..1",
+            description = "The node: its name, leader:GROUP or leader-of:KEY (default: all nodes).")
+    private String node;
+
+    @Option(
+            names = "-n",
+            paramLabel = "LINES",
+            defaultValue = "50",
+            description = "How many lines to show of each node (default 50).")
+    private int count;
+
+    @Option(names = "--follow", description = "Keep showing new lines, until Ctrl-C.")
+    private boolean follow;
+
+    LogsCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        if (count < 0) {
+            throw UserException.usage("-n must be 0 or more, not " + count + ".", null);
+        }
+        ClusterDir dir = ClusterDir.selected(
+                Home.of(shell.console().env()), shell.settings().cluster());
+        List<String> names =
+                dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList();
+        if (node != null && NodeSelector.isRole(node)) {
+            node = ProcessCommand.choose(shell, dir, List.of(node))
+                    .nodes()
+                    .get(0)
+                    .name();
+        }
+        if (node != null && !names.contains(node)) {
+            throw UserException.usage(
+                    "Cluster '" + dir.name() + "' has no node '" + node + "'." + Words.didYouMean(node, names),
+                    Words.nodes(names));
+        }
+        Map<LogTail, String> tails = new LinkedHashMap<>();
+        List<String[]> lines = new ArrayList<>();
+        for (String name : node == null ? names : List.of(node)) {
+            for (Path file : List.of(NodeLauncher.outFile(dir, name), NodeLauncher.logFile(dir, name))) {
+                LogTail tail = new LogTail(file);
+                tails.put(tail, name);
+                tail.last(count).forEach(line -> lines.add(new String[] {name, line}));
+            }
+        }
+        if (follow) {
+            return follow(tails, lines);
+        }
+        show(lines);
+        return 0;
+    }
+
+    private void show(List<String[]> lines) {
+        if (plain()) {
+            lines.forEach(this::line);
+            return;
+        }
+        try (Rows rows = shell.rows("cluster-logs", Column.text("node"), Column.text("line"))) {
+            lines.forEach(line -> rows.row(line[0], line[1]));
+        }
+    }
+
+    private int follow(Map<LogTail, String> tails, List<String[]> first) throws IOException {
+        Format format = shell.settings().format();
+        if (!plain() && format != Format.NDJSON) {
+            throw UserException.usage(
+                    "'logs --follow' never ends, so it cannot be written as " + format.word() + ".", "-o ndjson");
+        }
+        show(first);
+        while (true) {
+            List<String[]> lines = new ArrayList<>();
+            for (Map.Entry<LogTail, String> tail : tails.entrySet()) {
+                tail.getKey().more().forEach(line -> lines.add(new String[] {tail.getValue(), line}));
+            }
+            show(lines);
+            shell.console().flush();
+            shell.pause(STEP_MS);
+        }
+    }
+
+    /** Log lines are text for people; tables and separated values of them only on request. */
+    private boolean plain() {
+        Format format = shell.settings().format();
+        return format == Format.AUTO || format == Format.RAW;
+    }
+
+    private void line(String[] line) {
+        shell.console().line(node == null ? line[0] + " | " + line[1] : line[1]);
+    }
+}

@@ -1,0 +1,207 @@
+package kvctl.cli.command.node;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.command.cluster.Starts;
+import kvctl.cli.command.cluster.UpPlan;
+import kvctl.cli.core.options.NodeSelector;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
+import kvctl.cluster.local.Launch;
+import kvctl.cluster.process.Fleet;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.Change;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "add",
+        header = "Add a node to the running cluster; it takes over its share of the replicas.",
+        description =
+                "%nThe node starts on this machine, unless --host names another one. It copies everything before it "
+                        + "votes, and the cluster keeps serving meanwhile.",
+        footer = {
+            "  Add a node:",
+            "    kvctl node add n4",
+            "  Choose its port:",
+            "    kvctl node add n5 --port 7205",
+            "  Add a node without replicas, then give it one:",
+            "    kvctl node add n6 --empty && kvctl replica add g1 n6",
+            "  Add a node on another machine; this shows what to run there:",
+            "    kvctl -c db1:7101 node add n7 --host db7"
+        })
+public final class NodeAddCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(paramLabel = "NAME", description = "The name of the new node.")
+    private String name;
+
+    @Option(
+            names = "--port",
+            paramLabel = "PORT",
+            description = "The port of the node (default: one above the " + "highest port in use).")
+    private Integer port;
+
+    @Option(
+            names = "--host",
+            paramLabel = "HOST",
+            description =
+                    "The node runs on another machine, which the other nodes reach at this address. The command shows "
+                            + "how to start it there.")
+    private String host;
+
+    @Option(
+            names = "--empty",
+            description = "Add the node without replicas; 'rebalance' or 'replica add' can give it " + "some later.")
+    private boolean empty;
+
+    @Option(names = "--wait", paramLabel = "TIME", description = "How long to wait until the node responds.")
+    private String wait;
+
+    NodeAddCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        long waitMs = Starts.waitMs(shell, wait);
+        if (host != null) {
+            return announce();
+        }
+        Membership cluster = new Membership(shell);
+        boolean isNew = cluster.holding(() -> add(cluster, waitMs));
+        if (!isNew) {
+            shell.note("Node '" + name + "' already exists.");
+        }
+        if (!empty) { // Also then: the first try may have failed at this.
+            Membership.spread(shell, "rebalance", List.of());
+        }
+        show(cluster);
+        return 0;
+    }
+
+    /** Returns whether there was something to do. */
+    private boolean add(Membership cluster, long waitMs) throws IOException {
+        cluster.clearLeftover(name); // A removal may have been cut short.
+        if (!wasStarted(cluster)) {
+            cluster.catchUp(); // Or an earlier try.
+        }
+        Topology.Node node = cluster.present(name);
+        if (wasStarted(cluster)) {
+            if (port != null && port != node.port()
+                    || !cluster.dir().state(name).alive()) {
+                throw isThere();
+            }
+            return false;
+        } else if (node == null) {
+            node = make(cluster);
+        } else if (port != null && port != node.port()) {
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    "The cluster already expects node '" + name + "' at " + node.address()
+                            + ", from an earlier 'node add'.",
+                    "kvctl node remove " + name + " first");
+        }
+        cluster.start(node, waitMs);
+        return true;
+    }
+
+    /** It is one of this machine's nodes, and not only planned. */
+    private boolean wasStarted(Membership cluster) {
+        Topology.Node node = cluster.present(name);
+        return node != null && (!node.added() || cluster.dir().run(name).isPresent());
+    }
+
+    private UserException isThere() {
+        return new UserException(ExitCode.CONFLICT, "Node '" + name + "' already exists.", "choose another name");
+    }
+
+    /** Tells the cluster of it once nothing here is in its way: what the cluster knows has to be removed again. */
+    private Topology.Node make(Membership cluster) throws IOException {
+        Topology before = cluster.topology();
+        int free = port != null
+                ? port
+                : 1
+                        + before.present().stream()
+                                .mapToInt(Topology.Node::port)
+                                .max()
+                                .orElse(Topology.DEFAULT_BASE_PORT);
+        Topology next = Membership.checked(before.adding(before.nodes().size() + 1, name, Topology.DEFAULT_HOST, free));
+        Launch launch = cluster.dir().launch().map(Launch::now).orElse(Launch.PLAIN);
+        UpPlan.checkFree(cluster.dir(), next, next.node(name), launch);
+        tell(Topology.DEFAULT_HOST, free);
+        cluster.catchUp();
+        return cluster.topology().node(name);
+    }
+
+    private void tell(String at, int there) {
+        shell.connection().reconfigure("node add " + name, new Change.AddNode(name, at, there), 0);
+    }
+
+    /** The cluster knows the node then, and somebody starts it elsewhere. */
+    private int announce() {
+        boolean isElsewhere = !isLoopback(host);
+        if (shell.connection().target().dir() != null
+                || isElsewhere
+                        && shell.connection().freshMap().nodes().stream().anyMatch(node -> isLoopback(node.host()))) {
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    "The nodes of this cluster run on this machine and could not reach a node on another one.",
+                    "for several machines, use kvctl topology export and run kvctl node run on each; then kvctl -c HOST:PORT"
+                            + " node add " + name + " --host " + host);
+        }
+        int there = port == null ? Topology.DEFAULT_BASE_PORT : port;
+        try {
+            tell(host, there);
+        } catch (KvException e) {
+            if (e.code() != KvException.Code.BAD_REQUEST || !Membership.isMember(shell, name)) {
+                throw e;
+            } // Else an earlier try came that far.
+        }
+        ShardMap map = Membership.decidedMap(shell);
+        ShardMap.Node made = NodeSelector.named(map, name);
+        if (!made.host().equals(host) || made.port() != there) {
+            throw isThere();
+        }
+        if (made.nodeId() > map.nodes().size()) {
+            shell.note(
+                    "The topology still lists a removed node with this name. Rename that one, also in controller: and "
+                            + "groups:, to:");
+            shell.note("  " + name + ".removed-PLACE     where PLACE is its position in the list of nodes, from 1");
+        }
+        shell.note("Add this line at the end of the nodes in the topology, and copy the file to the new machine:");
+        shell.note("  " + name + ": { host: " + host + ", port: " + made.port() + ", added: true }");
+        shell.note("Start the node there, with the same tokens as the others:");
+        shell.note("  kvctl node run --topology topology.yaml --tokens TOKENS --node " + name + " --data DATA");
+        shell.note("When it runs, give it its share of the replicas:");
+        shell.note("  kvctl rebalance");
+        try (Rows rows = shell.row("node-add", Column.text("node"), Column.text("addr"), Column.number("pid"))) {
+            rows.row(name, made.host() + ":" + made.port(), null);
+        }
+        return 0;
+    }
+
+    public static boolean isLoopback(String host) {
+        try {
+            return InetAddress.getByName(host).isLoopbackAddress();
+        } catch (UnknownHostException e) {
+            return false; // The other machines may know it.
+        }
+    }
+
+    private void show(Membership cluster) {
+        Topology.Node node = cluster.topology().node(name);
+        try (Rows rows = shell.row("node-add", Column.text("node"), Column.text("addr"), Column.number("pid"))) {
+            rows.row(name, node.address(), new Fleet(cluster.dir()).pid(name));
+        }
+    }
+}

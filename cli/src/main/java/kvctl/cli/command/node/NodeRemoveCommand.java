@@ -1,0 +1,101 @@
+package kvctl.cli.command.node;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.command.cluster.Starts;
+import kvctl.cli.core.options.NodeSelector;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.Words;
+import kvctl.protocol.Change;
+import kvctl.protocol.Majority;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "remove",
+        header = "Remove a node from the running cluster for good.",
+        description =
+                "%nIts leaderships and replicas move to the other nodes first, even if the node is down. Then it is "
+                        + "stopped and its data is deleted. A node on another machine must be stopped there.",
+        footer = {
+            "  Show where the replicas would go:",
+            "    kvctl rebalance --without n1 --plan",
+            "  Remove the node:",
+            "    kvctl node remove n1"
+        })
+final class NodeRemoveCommand implements Callable<Integer> {
+
+    private final Shell shell;
+
+    @Parameters(paramLabel = "NAME", description = "The name of the node.")
+    private String name;
+
+    @Option(
+            names = {"-y", "--yes"},
+            description = "Remove it even if fewer than three nodes remain: then the loss of one node stops groups.")
+    private boolean yes;
+
+    NodeRemoveCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        Membership cluster = Membership.isElsewhere(shell) ? null : new Membership(shell);
+        if (cluster != null && !cluster.hasLeftover(name) && wasRemoved(cluster)) {
+            shell.note("Node '" + name + "' was already removed.");
+        } else if (cluster == null || !cluster.hasLeftover(name)) {
+            ShardMap.Node node = remove();
+            if (cluster == null) {
+                shell.note(
+                        "Stop the node on its machine, and delete its data. Keep its line in the topology, because the"
+                                + " ids of the other nodes depend on it:");
+                shell.note("  " + name + ": { host: " + node.host() + ", port: " + node.port() + ", removed: true }");
+            }
+        }
+        if (cluster != null) {
+            cluster.holding(Starts.waitMs(shell, null), () -> {
+                cluster.clearLeftover(name);
+                return 0;
+            });
+        }
+        try (Rows rows = shell.done("node-remove", Column.text("node"))) {
+            rows.row(name);
+        }
+        return 0;
+    }
+
+    private boolean wasRemoved(Membership cluster) {
+        return cluster.present(name) == null
+                && cluster.topology().nodes().stream()
+                        .anyMatch(node -> node.removed() && node.firstName().equals(name));
+    }
+
+    /** The cluster does without it then, and its process may run on. */
+    private ShardMap.Node remove() {
+        ShardMap.Node node = NodeSelector.named(shell.connection().freshMap(), name);
+        int left = shell.connection().freshMap().nodes().size() - 1;
+        if (left == 0) {
+            throw new UserException(ExitCode.UNSAFE, "'" + name + "' is the last node.", "kvctl cluster down");
+        }
+        if (!yes && left < Majority.FEWEST_THAT_SPARE_ONE) {
+            throw new UserException(
+                    ExitCode.UNSAFE,
+                    "Only " + Words.count(left, "node") + " would remain: the loss of one more would stop groups.",
+                    "add another node first: kvctl node add NAME; --yes removes it anyway");
+        }
+        if (shell.connection().freshMap().groups().stream()
+                .anyMatch(group -> group.nodeIds().contains(node.nodeId()))) {
+            Membership.spread(shell, "node remove " + name, List.of(node.nodeId()));
+        }
+        shell.connection().reconfigure("node remove " + name, new Change.RemoveNode(node.nodeId()), 0);
+        return node;
+    }
+}

@@ -1,0 +1,77 @@
+package kvctl.cli.command.node;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import kvctl.cli.command.cluster.DownCommand;
+import kvctl.cli.command.cluster.Starts;
+import kvctl.cli.core.options.NodeSelector;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Question;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.process.Fleet;
+import kvctl.node.NodeMain;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "replace",
+        header = "Let a node start again with an empty disk, because its disk was lost or can't be trusted.",
+        description =
+                "%nAll data on the node is deleted. The node then copies everything from the others, and votes again "
+                        + "when it has done so. This needs a majority of the other nodes in each of its groups.",
+        footer = {"  Replace the disk of n2:", "    kvctl node replace n2"})
+final class NodeReplaceCommand implements Callable<Integer> {
+    /** A large copy takes its time, and Ctrl-C ends the wait. */
+    private static final long FOREVER_MS = TimeUnit.DAYS.toMillis(365);
+
+    private final Shell shell;
+
+    @Parameters(paramLabel = "NAME", description = "The name of the node.")
+    private String name;
+
+    @Option(names = "--wait", paramLabel = "TIME", description = "How long to wait until the node responds.")
+    private String wait;
+
+    @Option(
+            names = {"-y", "--yes"},
+            description = "Delete the node's data without asking.")
+    private boolean yes;
+
+    NodeReplaceCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        long waitMs = Starts.waitMs(shell, wait);
+        Membership cluster = new Membership(shell);
+        ShardMap.Node node = NodeSelector.named(shell.connection().freshMap(), name);
+        boolean asks = !yes
+                && shell.console().interactive()
+                && !NodeMain.hasLostData(cluster.dir().dataDir(name));
+        if (asks && !Question.yes(shell.console(), "Delete all data on " + name + "?")) {
+            throw new UserException(
+                    ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");
+        }
+        cluster.holding(() -> {
+            // Under the lock: of two that are replaced at the same time, each would count on the other.
+            Safe.check(shell, cluster.dir(), node);
+            new Fleet(cluster.dir()).stop(List.of(name), DownCommand.STOP_MS);
+            cluster.dir().forgetNode(name);
+            cluster.start(cluster.topology().node(node.nodeId()), waitMs);
+            return 0;
+        });
+        Safe.await(shell, Safe.look(shell), FOREVER_MS, safe -> safe.isWhole(node.nodeId()));
+        try (Rows rows = shell.row("node-replace", Column.text("node"), Column.number("pid"))) {
+            rows.row(name, new Fleet(cluster.dir()).pid(name));
+        }
+        return 0;
+    }
+}

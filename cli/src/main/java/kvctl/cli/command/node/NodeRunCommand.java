@@ -1,0 +1,147 @@
+package kvctl.cli.command.node;
+
+import java.nio.file.Path;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.shell.Shell;
+import kvctl.node.NodeMain;
+import kvctl.node.Orders;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+@Command(
+        name = "run",
+        header = "Run one node of a topology in this process, until SIGTERM.",
+        description = {
+            "%nFor services, containers and nodes on several machines; 'kvctl topology export' writes the files that start",
+            "them. On SIGTERM the node hands over its leaderships and ends with exit code 0. Missing options are taken from",
+            "the environment: KVCTL_TOPOLOGY (a file or the text itself), KVCTL_NODE, KVCTL_DATA, KVCTL_LISTEN,",
+            "KVCTL_ADVERTISE, KVCTL_TOKENS, KVCTL_TLS, or the tokens themselves in KVCTL_ADMIN_TOKEN and KVCTL_DATA_TOKEN."
+        },
+        footer = {
+            "  Run node n1:",
+            "    kvctl node run --topology topology.yaml --node n1 --data /var/lib/kvctl",
+            "  Let other machines reach it; the topology names certificates and tokens:",
+            "    kvctl node run --topology t.yaml --node n1 --data data --listen 0.0.0.0"
+        })
+public final class NodeRunCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Option(names = "--topology", paramLabel = "FILE", description = "The topology file (YAML).")
+    private String topology;
+
+    @Option(names = "--node", paramLabel = "NAME", description = "The name of the node in the topology.")
+    private String node;
+
+    @Option(names = "--data", paramLabel = "DIR", description = "The folder for the node's data; created if missing.")
+    private String data;
+
+    @Option(
+            names = "--log",
+            paramLabel = "DIR",
+            description = "Write the log to node.log in this folder, in three files of 10 MB at most (default: "
+                    + "standard output).")
+    private Path log;
+
+    @Option(
+            names = "--listen",
+            paramLabel = "HOST[:PORT]",
+            description = "The address to listen on, if it differs from the one in the topology.")
+    private String listen;
+
+    @Option(
+            names = "--advertise",
+            paramLabel = "HOST[:PORT]",
+            description = "The address that clients are told, if it differs from the one in the topology.")
+    private String advertise;
+
+    @Option(
+            names = "--tokens",
+            paramLabel = "DIR",
+            description =
+                    "The folder with admin.token and, unless data is open to everybody, data.token (default: the one "
+                            + "in the topology). --tls names the folder with the certificates.")
+    private String tokens;
+
+    @Option(
+            names = "--launcher",
+            paramLabel = "PID:STARTMS",
+            description = "Stop when this process ends; STARTMS is its start time, in ms since 1970.")
+    private String launcher;
+
+    @Option(names = "--insecure", description = "Accept connections from other machines even without TLS and tokens.")
+    private boolean insecure;
+
+    NodeRunCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    /**
+     * The short way for the words that {@code cluster up} starts a node with: the parser would take a tenth of the start.
+     *
+     * @param words all of the command line
+     * @return null if the parser has to look at them
+     */
+    public static Callable<Integer> plain(Shell shell, String[] words) {
+        NodeRunCommand run = new NodeRunCommand(shell);
+        for (int i = 2; i < words.length; i += 2) {
+            String value = i + 1 < words.length && words[i + 1].matches("[\\w/][ -~]*") ? words[i + 1] : null;
+            switch (value == null ? "" : words[i]) {
+                case "--topology" -> run.topology = value;
+                case "--node" -> run.node = value;
+                case "--data" -> run.data = value;
+                case "--log" -> run.log = Path.of(value);
+                case "--tokens" -> run.tokens = value;
+                case "--launcher" -> run.launcher = value;
+                default -> {
+                    return null;
+                }
+            }
+        }
+        return run;
+    }
+
+    @Override
+    public Integer call() {
+        Orders.Secrets secrets = new Orders.Secrets(
+                path(tokens, "KVCTL_TOKENS"),
+                path(shell.settings().access().tls(), "KVCTL_TLS"),
+                secret("KVCTL_ADMIN_TOKEN"),
+                secret("KVCTL_DATA_TOKEN"));
+        return NodeMain.run(new Orders(
+                needed(topology, "KVCTL_TOPOLOGY", "--topology FILE"),
+                needed(node, "KVCTL_NODE", "--node NAME"),
+                Path.of(needed(data, "KVCTL_DATA", "--data DIR")),
+                log,
+                or(listen, "KVCTL_LISTEN"),
+                or(advertise, "KVCTL_ADVERTISE"),
+                secrets,
+                launcher,
+                insecure));
+    }
+
+    /** What was said; else what the environment has; else null. */
+    private String or(String said, String variable) {
+        String found = shell.console().env().getOrDefault(variable, "");
+        return said != null ? said : found.isEmpty() ? null : found;
+    }
+
+    private String secret(String variable) {
+        return shell.console().env().getOrDefault(variable, "").strip();
+    }
+
+    private Path path(String said, String variable) {
+        String found = or(said, variable);
+        return found == null ? null : Path.of(found);
+    }
+
+    private String needed(String said, String variable, String option) {
+        String found = or(said, variable);
+        if (found == null) {
+            throw UserException.usage(
+                    "'node run' needs " + option + " or the environment variable " + variable + ".",
+                    "kvctl node run --topology topology.yaml --node n1 --data /var/lib/kvctl");
+        }
+        return found;
+    }
+}

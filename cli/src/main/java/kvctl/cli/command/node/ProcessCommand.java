@@ -1,0 +1,340 @@
+package kvctl.cli.command.node;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import kvctl.cli.command.cluster.ClusterLock;
+import kvctl.cli.command.cluster.Starts;
+import kvctl.cli.command.cluster.UpPlan;
+import kvctl.cli.core.options.NodeSelector;
+import kvctl.cli.core.options.Places;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cluster.SlowMotion;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.Home;
+import kvctl.cluster.local.NodeRun.State;
+import kvctl.cluster.local.Recorded;
+import kvctl.cluster.process.Cost;
+import kvctl.cluster.process.Fleet;
+import kvctl.cluster.view.Survey;
+import kvctl.node.topology.Topology;
+import kvctl.node.topology.TopologyException;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** kill, stop, start, restart, pause and resume: one {@link NodeVerb}, done to some nodes of this machine. */
+@Command
+public final class ProcessCommand implements Callable<Integer> {
+    private static final int ASK_MS = 500;
+    private static final long STEP_MS = 50;
+
+    private final Shell shell;
+    private final NodeVerb verb;
+
+    /** Of a restart only. */
+    private RestartOptions manner = new RestartOptions();
+
+    @Parameters(
+            paramLabel = "NODE",
+            arity = "1..*",
+            description =
+                    "Nodes by name, all, or random; leader:GROUP or follower:GROUP, where GROUP is a group's name or "
+                            + "a shard's number; leader-of:KEY or follower-of:KEY.")
+    private List<String> words;
+
+    @Option(
+            names = "--wait",
+            paramLabel = "TIME",
+            description = "How long to wait until a started node has joined its groups (default 30s); 0 does not wait.")
+    private String wait;
+
+    ProcessCommand(Shell shell, CommandTable.Row row) {
+        this.shell = shell;
+        this.verb = NodeVerb.valueOf(row.name().toUpperCase(Locale.ROOT));
+    }
+
+    @Spec
+    void describe(CommandSpec spec) {
+        if (verb == NodeVerb.RESTART) {
+            spec.addMixin("manner", CommandSpec.forAnnotatedObject(manner));
+        }
+        spec.usageMessage().header(verb.header()).footer(verb.examples().toArray(String[]::new));
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        long waitMs = Starts.waitMs(shell, wait);
+        ClusterDir dir = ClusterDir.selected(
+                Home.of(shell.console().env()), shell.settings().cluster());
+        return doTo(dir, waitMs);
+    }
+
+    /** Does it to all nodes of a cluster. */
+    int doToAll(ClusterDir dir, RestartOptions how, long waitMs) throws IOException {
+        words = List.of("all");
+        manner = how;
+        return doTo(dir, waitMs);
+    }
+
+    private int doTo(ClusterDir dir, long waitMs) throws IOException {
+        Topology topology = topology(dir);
+        Chosen chosen = choose(shell, dir, words);
+        Survey before = chosen.survey();
+        return ClusterLock.holding(shell, dir, () -> {
+            List<Topology.Node> nodes = possible(dir, chosen.nodes());
+            if (nodes.isEmpty()) {
+                columns().close();
+                shell.note("Nothing to " + verb.word() + ": " + states(dir, chosen.nodes()) + ".");
+                return 0;
+            }
+            List<String> names = nodes.stream().map(Topology.Node::name).toList();
+            Set<String> working =
+                    running(dir).stream().map(Endpoints.Node::name).collect(Collectors.toSet());
+            Fleet fleet = new Fleet(dir);
+            Map<String, Long> oldPids = new LinkedHashMap<>();
+            names.forEach(node -> oldPids.put(node, fleet.pid(node)));
+            act(dir, topology, nodes, waitMs);
+            if (!verb.interrupts() || verb == NodeVerb.RESTART) {
+                alignSlowMotion(before, nodes);
+            }
+            Cost cost = Cost.NOTHING;
+            Map<String, List<String>> led = new TreeMap<>();
+            if (verb.interrupts()) {
+                boolean isLedAgain = verb == NodeVerb.RESTART && (!manner.atOnce() || topology.program() != null);
+                cost = isLedAgain
+                        ? cost
+                        : Cost.of(topology, before, Set.copyOf(names), working, verb != NodeVerb.RESTART);
+                names.forEach(node -> led.put(node, before.leads(node)));
+            }
+            show(fleet, oldPids, led, cost);
+            if (topology.isInMemory()
+                    && verb != NodeVerb.PAUSE
+                    && !cost.noQuorum().isEmpty()) {
+                shell.note("Their data was in memory and is lost. To start again empty: kvctl cluster down, then "
+                        + "kvctl cluster up.");
+            }
+            return 0;
+        });
+    }
+
+    /** Some nodes, and what all said when they were chosen. */
+    record Chosen(Survey survey, List<Topology.Node> nodes) {}
+
+    /**
+     * The nodes that the words mean. Waits for a leader, and for a follower that answers, as long as a request would: the
+     * last one may just have been killed.
+     *
+     * @throws UserException if they mean none
+     */
+    static Chosen choose(Shell shell, ClusterDir dir, List<String> words) {
+        Topology topology = topology(dir);
+        return shell.retry(shell.settings().requestMs(), STEP_MS, ProcessCommand::mayCome, last -> {
+            Survey survey = Survey.of(dir, running(dir), ASK_MS);
+            NodeSelector selector = new NodeSelector(NodeSelector.of(survey, topology), RandomGenerator.getDefault());
+            try {
+                return new Chosen(
+                        survey,
+                        selector.select(words).stream().map(topology::node).toList());
+            } catch (UserException e) {
+                boolean isDown = e.code() == ExitCode.NO_QUORUM && !dir.running();
+                throw isDown ? ClusterDir.noneRuns(Home.of(shell.console().env()), dir.name(), e) : e;
+            }
+        });
+    }
+
+    private static boolean mayCome(RuntimeException failure) {
+        return failure instanceof UserException e && (e.code() == ExitCode.NO_QUORUM || e.code() == ExitCode.CONFLICT);
+    }
+
+    public static Topology topology(ClusterDir dir) {
+        try {
+            return Recorded.read(dir);
+        } catch (TopologyException e) {
+            throw UpPlan.invalid(e);
+        }
+    }
+
+    /**
+     * What all nodes that run say, to decide something by: who is busy has as long as a request, and is not taken for one that
+     * is gone.
+     */
+    public static Survey surveyForDecision(Shell shell, ClusterDir dir) {
+        return Survey.of(dir, running(dir), shell.settings().requestMs());
+    }
+
+    private static List<Endpoints.Node> running(ClusterDir dir) {
+        return dir.endpoints().nodes().stream()
+                .filter(node -> dir.state(node.name()) == State.RUNNING)
+                .toList();
+    }
+
+    /**
+     * The nodes that are not yet as the verb would have them.
+     *
+     * @throws UserException naming the first that can't be, unless the user said {@code all}
+     */
+    private List<Topology.Node> possible(ClusterDir dir, List<Topology.Node> chosen) {
+        List<Topology.Node> possible = chosen.stream()
+                .filter(node -> verb.suits(dir.state(node.name())))
+                .toList();
+        Topology.Node unfit = chosen.stream()
+                .filter(each -> !possible.contains(each) && !verb.isDone(dir.state(each.name())))
+                .findFirst()
+                .orElse(null);
+        if (unfit == null || words.contains("all")) {
+            return possible;
+        }
+        String node = unfit.name();
+        State state = dir.state(node);
+        long pid = new Fleet(dir).pid(node);
+        throw new UserException(
+                ExitCode.CONFLICT,
+                node + " " + predicate(state, true) + (pid == 0 ? "" : " (pid " + pid + ")") + ": nothing to "
+                        + verb.word() + ".",
+                hint(state, node));
+    }
+
+    /** {@code all nodes are running}, or {@code n1, n3 running, n2 paused}, or {@code n1 is running}. */
+    private static String states(ClusterDir dir, List<Topology.Node> nodes) {
+        Map<State, List<String>> byState = new TreeMap<>(Comparator.comparing(State::text));
+        for (Topology.Node node : nodes) {
+            byState.computeIfAbsent(dir.state(node.name()), state -> new ArrayList<>())
+                    .add(node.name());
+        }
+        if (nodes.size() == 1) {
+            return nodes.get(0).name() + " "
+                    + predicate(byState.keySet().iterator().next(), true);
+        }
+        return byState.size() == 1 && nodes.size() == topology(dir).present().size()
+                ? "all nodes " + predicate(byState.keySet().iterator().next(), false)
+                : byState.entrySet().stream()
+                        .map(each -> String.join(", ", each.getValue()) + " " + participle(each.getKey()))
+                        .collect(Collectors.joining(", "));
+    }
+
+    /** {@code is paused}, {@code have died}, {@code was never started}. */
+    private static String predicate(State state, boolean isOfOne) {
+        String auxiliary = switch (state) {
+            case DIED -> isOfOne ? "has" : "have";
+            case NEW -> isOfOne ? "was" : "were";
+            default -> isOfOne ? "is" : "are";
+        };
+        return auxiliary + " " + participle(state);
+    }
+
+    private static String participle(State state) {
+        return state == State.NEW ? "never started" : state.text();
+    }
+
+    private String hint(State state, String node) {
+        return switch (state) {
+            case RUNNING -> verb == NodeVerb.START ? "kvctl restart " + node : null;
+            case PAUSED -> "kvctl resume " + node;
+            default -> verb == NodeVerb.START ? null : "kvctl start " + node;
+        };
+    }
+
+    private void act(ClusterDir dir, Topology topology, List<Topology.Node> chosen, long waitMs) throws IOException {
+        Fleet fleet = new Fleet(dir);
+        Starts starts = new Starts(shell, dir, topology);
+        List<String> names = chosen.stream().map(Topology.Node::name).toList();
+        switch (verb) {
+            case KILL -> fleet.kill(names);
+            case STOP -> starts.stop(names);
+            case PAUSE -> {
+                for (String name : names) {
+                    fleet.pause(name);
+                }
+            }
+            case RESUME -> {
+                for (String name : names) {
+                    fleet.resume(name);
+                }
+            }
+            case RESTART -> {
+                if (manner.atOnce() || topology.program() != null) { // No program can be asked to hand over.
+                    refuseToForget(topology, chosen);
+                    starts.restart(chosen, () -> {}, waitMs);
+                    return;
+                }
+                try (RollingRestart rolling = new RollingRestart(starts)) {
+                    rolling.run(chosen, waitMs);
+                }
+            }
+            case START -> starts.start(chosen, waitMs);
+        }
+    }
+
+    /** @param before what the nodes said before some of them came back */
+    private void alignSlowMotion(Survey before, List<Topology.Node> back) {
+        boolean isSlow = before.answers().values().stream()
+                .anyMatch(node -> node.faults().contains(SlowMotion.ID));
+        boolean mayHaveBeen = verb == NodeVerb.RESUME && back.get(0).settings().faults();
+        if (isSlow || mayHaveBeen && !before.answers().isEmpty()) {
+            SlowMotion.align(new Places(shell).faults(), before.answers().keySet());
+        }
+    }
+
+    private static void refuseToForget(Topology topology, List<Topology.Node> chosen) {
+        if (topology.isInMemory() && chosen.size() > 1) {
+            throw new UserException(
+                    ExitCode.UNSAFE,
+                    "All data is in memory and would be lost if all nodes restart at once.",
+                    "without --at-once the data is kept; to start again empty: kvctl cluster down, then kvctl cluster "
+                            + "up");
+        }
+    }
+
+    private Rows columns() {
+        return shell.rows(
+                "node-" + verb.word(),
+                Column.text("node"),
+                Column.text("state"),
+                Column.number("old_pid"),
+                Column.number("new_pid"),
+                Column.text("leaders_lost"),
+                Column.text("without_quorum"));
+    }
+
+    private void show(Fleet fleet, Map<String, Long> oldPids, Map<String, List<String>> led, Cost cost) {
+        try (Rows rows = columns()) {
+            oldPids.forEach((name, old) -> {
+                long now = fleet.pid(name);
+                rows.row(
+                        name,
+                        verb.done(),
+                        old == 0 ? null : old,
+                        now == 0 ? null : (Object) now,
+                        led.getOrDefault(name, List.of()),
+                        cost.noQuorum());
+            });
+        }
+        if (!cost.leaderOf().isEmpty()) {
+            shell.note("The leader of " + String.join(", ", cost.leaderOf()) + " is gone: a new one must be elected.");
+        }
+        if (!cost.noQuorum().isEmpty()) {
+            shell.note("No majority now in " + String.join(", ", cost.noQuorum()) + ": writes there wait.");
+        }
+        if (verb.undo() != null) {
+            shell.note("undo: kvctl " + verb.undo().word() + " " + String.join(" ", oldPids.keySet()));
+        }
+    }
+}

@@ -1,0 +1,91 @@
+package kvctl.cli.command.node;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.command.cluster.ClusterLock;
+import kvctl.cli.command.cluster.Starts;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.Words;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Home;
+import kvctl.node.topology.Topology;
+import kvctl.text.Durations;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "repair",
+        header = "Let a node on this machine copy all its data again from the others.",
+        description = {
+            "%nUse it for a node with damaged data: such a node stops when it reads a damaged row, and 'cluster verify' finds",
+            "others. The old data is moved aside, not deleted. Refused unless the other nodes have all data."
+        },
+        footer = {"  Repair the data of n2:", "    kvctl cluster repair n2"})
+final class RepairCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(paramLabel = "NODE", description = "The name of the node.")
+    private String name;
+
+    @Option(
+            names = "--wait",
+            paramLabel = "TIME",
+            defaultValue = "5m",
+            description = "How long to wait until the node has copied everything (default 5m).")
+    private String wait;
+
+    RepairCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        long startNs = System.nanoTime();
+        ClusterDir dir = ClusterDir.selected(
+                Home.of(shell.console().env()), shell.settings().cluster());
+        Topology topology = ProcessCommand.topology(dir);
+        Topology.Node node = topology.present(name);
+        if (node == null) {
+            List<String> names =
+                    topology.present().stream().map(Topology.Node::name).toList();
+            throw UserException.usage(Words.noNode(name, names), Words.nodes(names));
+        }
+        if (topology.isInMemory()) {
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    name + " keeps its data in memory.",
+                    "kvctl restart " + name + " copies it again " + "from the others");
+        }
+        Path data = dir.dataDir(name).resolve("env");
+        Path aside = free(data);
+        ClusterLock.holding(shell, dir, () -> {
+            try (RollingRestart restart = new RollingRestart(new Starts(shell, dir, topology))) {
+                restart.repair(node, () -> Files.move(data, aside), Durations.parseMs(wait));
+            }
+            return null;
+        });
+        try (Rows rows = shell.row(
+                "cluster-repair", Column.text("node"), Column.text("set_aside"), Column.ms("took_ms", "TIME"))) {
+            rows.row(name, aside.toString(), (System.nanoTime() - startNs) / 1_000_000);
+        }
+        shell.note(name + " has copied everything from the others. The old data is in " + aside
+                + "; delete it when you no longer " + "need it.");
+        return 0;
+    }
+
+    private static Path free(Path data) {
+        int number = 1;
+        while (Files.exists(data.resolveSibling("env.damaged-" + number))) {
+            number++;
+        }
+        return data.resolveSibling("env.damaged-" + number);
+    }
+}

@@ -1,0 +1,22 @@
+package kvctl.cli.command.node;
+
+import kvctl.text.UserException;
+import picocli.CommandLine.Option;
+
+/** How several nodes are restarted. */
+final class RestartOptions {
+    @Option(
+            names = "--rolling",
+            description = "Restart one node after the other, so that clients hardly notice " + "(default).")
+    private boolean rolling;
+
+    @Option(names = "--at-once", description = "Stop all nodes, then start them: quicker, but clients must wait.")
+    private boolean atOnce;
+
+    boolean atOnce() {
+        if (rolling && atOnce) {
+            throw UserException.usage("Give either --rolling or --at-once, not both.", null);
+        }
+        return atOnce;
+    }
+}

@@ -1,0 +1,120 @@
+package kvctl.cli.command.node;
+
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Ink;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.Home;
+import kvctl.cluster.local.NodeRun.State;
+import kvctl.cluster.process.Fleet;
+import kvctl.cluster.view.Survey;
+import kvctl.cluster.view.Wiped;
+import kvctl.node.NodeMain;
+import kvctl.protocol.NodeStatus;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "status",
+        header = "Show the node processes of a cluster.",
+        description = {
+            "%nSTATE is running, silent (the process runs, but the node does not respond), paused, stopped, killed, died",
+            "(it ended by itself) or new (never started). LEADS and HOLDS list groups. APART lists groups whose current",
+            "leader the node does not follow, with the node's own role and term; an old leader that was cut off is one."
+        },
+        footer = {
+            "  Show the current cluster:",
+            "    kvctl cluster status",
+            "  Show another cluster as JSON:",
+            "    kvctl cluster status demo -o json",
+            "  Show all your clusters:",
+            "    kvctl cluster status --all"
+        })
+final class StatusCommand implements Callable<Integer> {
+    private static final int ASK_MS = 1_000;
+
+    private final Shell shell;
+
+    @Parameters(paramLabel = "NAME", arity = "0..1", description = "The cluster (default: the current one).")
+    private String name;
+
+    @Option(names = "--all", description = "All your clusters on this machine.")
+    private boolean all;
+
+    StatusCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        if (all && name != null) {
+            throw UserException.usage("Give either a cluster's name or --all, not both.", null);
+        }
+        Path home = Home.of(shell.console().env());
+        List<ClusterDir> dirs = all
+                ? ClusterDir.all(home).stream().filter(ClusterDir::exists).toList()
+                : List.of(ClusterDir.selected(
+                        home, name != null ? name : shell.settings().cluster()));
+        try (Rows rows = shell.rows(
+                "cluster-status",
+                Column.text("cluster"),
+                Column.text("node"),
+                Column.text("state"),
+                Column.number("pid"),
+                Column.text("addr"),
+                Column.text("leads"),
+                Column.text("holds").onlyIfRoom(),
+                Column.ms("uptime_ms", "UPTIME").onlyIfRoom(),
+                Column.size("rss_bytes", "MEMORY").onlyIfRoom(),
+                Column.size("data_bytes", "DISK").onlyIfRoom(),
+                Column.text("apart"))) {
+            for (ClusterDir dir : dirs) {
+                show(dir, rows);
+            }
+        }
+        return 0;
+    }
+
+    private void show(ClusterDir dir, Rows rows) {
+        Endpoints endpoints = dir.endpoints();
+        Fleet fleet = new Fleet(dir);
+        List<Endpoints.Node> running = endpoints.nodes().stream()
+                .filter(node -> fleet.state(node.name()) == State.RUNNING)
+                .toList();
+        Survey survey = Survey.of(dir, running, ASK_MS);
+        for (Endpoints.Node node : endpoints.nodes()) {
+            State state = fleet.state(node.name());
+            NodeStatus status = survey.answers().get(node.name());
+            boolean silent = state == State.RUNNING && status == null;
+            Long pid = state.alive() ? (Long) fleet.pid(node.name()) : null;
+            List<String> holds = status == null
+                    ? List.of()
+                    : status.replicas().stream().map(NodeStatus.Replica::group).toList();
+            Ink ink = status != null ? Ink.GREEN : state == State.STOPPED || state == State.NEW ? Ink.DIM : Ink.RED;
+            rows.row(
+                    Arrays.asList(null, null, ink),
+                    dir.name(),
+                    node.name(),
+                    silent ? "silent" : state.text(),
+                    pid,
+                    node.address(),
+                    survey.leads(node.name()),
+                    holds,
+                    status == null ? null : (Object) status.uptimeMs(),
+                    status == null || status.rssBytes() == 0 ? null : (Object) status.rssBytes(),
+                    status == null ? null : (Object) status.dataBytes(),
+                    status == null ? List.of() : survey.apart(node.name()));
+            if (status == null && NodeMain.hasLostData(dir.dataDir(node.name()))) {
+                shell.note(Wiped.note(node.name()));
+            }
+        }
+    }
+}

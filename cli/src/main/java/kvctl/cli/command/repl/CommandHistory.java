@@ -1,0 +1,29 @@
+package kvctl.cli.command.repl;
+
+import java.time.Instant;
+import kvctl.cli.core.syntax.CommandReader;
+import org.jline.reader.impl.history.DefaultHistory;
+
+/**
+ * The REPL's history, with one entry for each command of a paste. Indented commands are left out, and so is the whole paste if it begins
+ * with a space or tab.
+ */
+final class CommandHistory extends DefaultHistory {
+    @Override
+    public void add(Instant time, String text) {
+        for (CommandReader.Command each : CommandReader.all(text)) {
+            if (!each.text().isBlank() && !isPrivate(text, each)) {
+                super.add(time, each.text().stripLeading());
+            }
+        }
+    }
+
+    /** Returns whether a command, which is part of the entered text, must stay out of the history and of recordings. */
+    static boolean isPrivate(String entered, CommandReader.Command command) {
+        return isIndented(entered) || isIndented(command.text());
+    }
+
+    private static boolean isIndented(String text) {
+        return text.startsWith(" ") || text.startsWith("\t");
+    }
+}

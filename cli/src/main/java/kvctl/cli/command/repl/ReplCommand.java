@@ -1,0 +1,34 @@
+package kvctl.cli.command.repl;
+
+import java.util.concurrent.Callable;
+import kvctl.cli.core.shell.Runner;
+import kvctl.cli.core.shell.Shell;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+
+@Command(
+        name = "repl",
+        header = "Open the prompt, as kvctl without a command does on a terminal.",
+        footer = {"  Talk to the current cluster:", "    kvctl repl", "  Talk to another one:", "    kvctl -c demo"})
+public final class ReplCommand implements Callable<Integer> {
+    private final Shell shell;
+    private final Runner commands;
+
+    public ReplCommand(Shell shell, Runner commands) {
+        this.shell = shell;
+        this.commands = commands;
+    }
+
+    @Override
+    public Integer call() {
+        if (shell.isRepl()) {
+            throw UserException.usage("This is the prompt already.", "? lists its commands");
+        }
+        if (!shell.console().inIsTty() || !shell.console().outIsTty()) {
+            throw UserException.usage(
+                    "The prompt needs a terminal.", "kvctl -e 'COMMAND', kvctl -f FILE, or commands on stdin");
+        }
+        shell.base(shell.settings());
+        return Repl.run(shell, commands);
+    }
+}

@@ -1,0 +1,28 @@
+package kvctl.cli.command.script;
+
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.DurationWord;
+import kvctl.cli.core.shell.Shell;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "sleep",
+        header = "Wait for some time.",
+        footer = {"  Wait for two seconds (in a script or at the prompt):", "    sleep 2s"})
+public final class Sleep implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(paramLabel = "TIME", converter = DurationWord.class, description = "How long: 500ms, 2s, 1m.")
+    private long ms;
+
+    public Sleep(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        shell.pause(ms);
+        return 0;
+    }
+}

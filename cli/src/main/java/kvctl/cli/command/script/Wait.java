@@ -1,0 +1,156 @@
+package kvctl.cli.command.script;
+
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.NodeSelector;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Target;
+import kvctl.cli.core.syntax.Words;
+import kvctl.client.KvException;
+import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.Lost;
+import kvctl.cluster.view.Wiped;
+import kvctl.protocol.ShardMap;
+import kvctl.text.Durations;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "wait",
+        header = "Wait until the cluster reaches a state; exit with 10 if that takes longer than --timeout.",
+        description = "%nhealthy: every node responds, and every group has a leader that all its replicas follow. "
+                + "leader:GROUP: the group has a leader; GROUP is its name or the number of one of its shards. "
+                + "leader-of:KEY: the group that stores the key has a leader. ready:NODE: the node responds, knows "
+                + "the leaders of its groups and has caught up with them. migrated: no shard and no replica is "
+                + "moving. The default --timeout is 30s. The command fails at once if waiting can't help.",
+        footer = {
+            "  Wait until all nodes and groups work:",
+            "    kvctl wait healthy",
+            "  Wait until g1 has a leader, for 5 seconds at most:",
+            "    kvctl wait leader:g1 --timeout 5s",
+            "  Wait until n1 has caught up:",
+            "    kvctl wait ready:n1",
+            "  Wait until all shards have moved:",
+            "    kvctl wait migrated --timeout 5m"
+        })
+public final class Wait implements Callable<Integer> {
+    private static final String HEALTHY = "healthy";
+    private static final String MIGRATED = "migrated";
+    private static final String READY = "ready:";
+    private static final long DEFAULT_MS = 30_000;
+    private static final long STEP_MS = 50;
+
+    private final Shell shell;
+
+    @Parameters(paramLabel = "STATE", description = "healthy, migrated, ready:NODE, leader:GROUP or leader-of:KEY.")
+    private String state;
+
+    /** The newest map that a look found; null at first. */
+    private ShardMap known;
+
+    public Wait(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        check(state);
+        Settings settings = shell.settings();
+        long limitMs = settings.timeoutOr(DEFAULT_MS);
+        known = null;
+        String missing = shell.poll(limitMs, STEP_MS, this::missing, Objects::isNull);
+        if (missing != null) {
+            String end = missing.endsWith(".") ? "" : ".";
+            throw new UserException(
+                    ExitCode.EXPECTATION,
+                    "Waited " + Durations.text(limitMs) + " for '" + state + "': " + missing + end,
+                    hint());
+        }
+        return 0;
+    }
+
+    /** Null: nothing any more. @throws UserException if no waiting helps */
+    private String missing() {
+        try {
+            if (state.equals(MIGRATED)) {
+                return missingMoves();
+            } else if (state.startsWith(READY)) {
+                return unready(state.substring(READY.length()));
+            }
+            ClusterView view = shell.connection().view(known);
+            known = view.map();
+            String missing = state.equals(HEALTHY) ? view.unhealthy() : missingLeader(view, state);
+            if (missing != null) {
+                refuseToWait(view);
+            }
+            return missing;
+        } catch (KvException | UserException e) {
+            if (e instanceof UserException cli
+                    && (cli.code() == ExitCode.USAGE || cli.code() == ExitCode.EXPECTATION)) {
+                throw e;
+            }
+            return e.getMessage();
+        }
+    }
+
+    /** Asks that node alone: the others may be down. */
+    private String unready(String name) {
+        int nodeId = NodeSelector.named(shell.connection().freshMap(), name).nodeId();
+        return ClusterView.unready(shell.connection().ask(client -> client.statusAsync(nodeId)));
+    }
+
+    /** @throws UserException if no waiting helps */
+    private void refuseToWait(ClusterView view) {
+        Lost lost = view.lost();
+        boolean isConcerned = state.equals(HEALTHY)
+                || lost.groups().contains(NodeSelector.group(view.map(), state).name());
+        Target target = shell.connection().target();
+        if (lost.isForGood() && isConcerned) {
+            throw new UserException(ExitCode.EXPECTATION, lost.text(), lost.wayOut(target.name()));
+        }
+        List<String> wiped = Wiped.among(view, target.dir());
+        if (state.equals(HEALTHY) && !wiped.isEmpty()) {
+            throw Wiped.error(ExitCode.EXPECTATION, wiped.get(0));
+        }
+    }
+
+    private String hint() {
+        if (!state.equals(MIGRATED)) {
+            return "kvctl status";
+        }
+        try {
+            return shell.connection().freshMap().steering().paused()
+                    ? "moves are paused; kvctl migrate resume continues them"
+                    : "kvctl migrations";
+        } catch (KvException e) {
+            return "kvctl status";
+        }
+    }
+
+    private static void check(String state) {
+        boolean leader = state.startsWith("leader") && NodeSelector.isRole(state);
+        if (!leader && !state.equals(HEALTHY) && !state.equals(MIGRATED) && !state.startsWith(READY)) {
+            throw UserException.usage(
+                    "'" + state + "' is not a state to wait for.", "wait healthy, wait migrated or wait leader:g1");
+        }
+    }
+
+    /** Asks the controller itself: a node's map may not know of the newest change yet. */
+    private String missingMoves() {
+        var reply = shell.connection().configuration(0);
+        int left = reply.movesLeft();
+        return left == 0
+                ? null
+                : Words.count(left, "move") + " of configuration "
+                        + reply.configuration().number() + (left == 1 ? " is" : " are") + " not finished";
+    }
+
+    private static String missingLeader(ClusterView view, String leader) {
+        ShardMap.Group group = NodeSelector.group(view.map(), leader);
+        return view.leader(group.groupId()) == null ? group.name() + " has no leader" : null;
+    }
+}

@@ -1,0 +1,12 @@
+package kvctl.cli.command.shard;
+
+import picocli.CommandLine.Option;
+
+/** Of the commands that move shards. */
+final class AnywayOption {
+    @Option(
+            names = {"-y", "--yes"},
+            description = "Make the change even if a group that gives or takes shards has no quorum now. These "
+                    + "shards, and all later changes, then wait for that group.")
+    boolean yes;
+}

@@ -1,0 +1,67 @@
+package kvctl.cli.command.shard;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.random.RandomGenerator;
+import kvctl.cli.core.monitor.NodeLook;
+import kvctl.cli.core.options.NodeSelector;
+import kvctl.cli.core.options.Places;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.Replicas;
+import kvctl.protocol.ShardMap;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "campaign",
+        header = "Make followers stand for election now.",
+        description =
+                "%nEach node begins a new term and asks for votes, even if its leader is well. It wins only if its log is "
+                        + "recent enough. This is a fault: like a wrong clock, it can make '--read lease' return an old value. "
+                        + "To change the leader safely, use 'transfer'.",
+        footer = {
+            "  Let n2 challenge the leader of g1:",
+            "    kvctl campaign g1 n2",
+            "  Let two nodes compete:",
+            "    kvctl campaign g1 n2 n3"
+        })
+public final class Campaign implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(index = "0", paramLabel = "GROUP", description = "The name of the group.")
+    private String name;
+
+    @Parameters(
+            index = "1..*",
+            arity = "1..*",
+            paramLabel = "NODE",
+            description = "The nodes that stand, all at the same time: names, or follower:GROUP.")
+    private List<String> words;
+
+    public Campaign(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        Places places = new Places(shell);
+        ShardMap.Group group = Replica.group(shell.connection().map(), name);
+        List<String> nodes = new NodeSelector(places, RandomGenerator.getDefault()).select(words);
+        for (String node : nodes) {
+            if (!group.nodeIds().contains(places.id(node))) {
+                throw UserException.usage(node + " has no replica of " + name + ".", "kvctl status");
+            }
+        }
+        NodeLook.ofEach(
+                shell.connection(),
+                nodes.stream().map(places::id).toList(),
+                (client, id) -> Replicas.campaign(client, id, group.groupId(), Long.MAX_VALUE));
+        try (Rows rows = shell.done("campaign", Column.text("group"), Column.text("candidates"))) {
+            rows.row(name, nodes);
+        }
+        return 0;
+    }
+}

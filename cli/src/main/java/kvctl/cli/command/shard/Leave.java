@@ -1,0 +1,88 @@
+package kvctl.cli.command.shard;
+
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.Words;
+import kvctl.protocol.Change;
+import kvctl.protocol.ShardMap;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "leave",
+        header = "Remove a group; its shards move to the other groups first.",
+        description =
+                "%nThe group serves its shards until the last one has moved. Its nodes stay in the cluster; if they "
+                        + "have no other group, they can be stopped. The last group with shards can't leave.",
+        footer = {
+            "  Remove group g3:",
+            "    kvctl leave g3",
+            "  Only show what would move:",
+            "    kvctl leave g3 --plan",
+            "  Remove two groups and wait until their shards have moved:",
+            "    kvctl leave g2 g3 --wait"
+        })
+public final class Leave implements Callable<Integer> {
+    /** Configurations in which a group is looked for that is not there. */
+    private static final int RECENT = 20;
+
+    private final Shell shell;
+
+    @Parameters(arity = "1..*", paramLabel = "GROUP", description = "The groups to remove.")
+    private List<String> groups;
+
+    @Mixin
+    private final AnywayOption anyway = new AnywayOption();
+
+    @Mixin
+    private final Changes changes = new Changes();
+
+    public Leave(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        ShardMap map = shell.connection().freshMap();
+        List<String> names = List.copyOf(new LinkedHashSet<>(groups));
+        if (!changes.isExpecting() && names.stream().allMatch(name -> map.group(name) == null && hasLeft(name))) {
+            return changes.already(
+                    shell, "leave", shell.connection().configuration(0).configuration());
+        }
+        names.forEach(name -> check(map, name));
+        return changes.run(shell, "leave", String.join(" ", names), new Change.Leave(names), anyway.yes);
+    }
+
+    /** One that never was is a mistyped one. */
+    private boolean hasLeft(String name) {
+        long newest = shell.connection().configuration(0).configuration().number();
+        for (long number = newest - 1; number > Math.max(0, newest - RECENT); number--) {
+            if (shell.connection().configuration(number).configuration().group(name) != null) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** @throws UserException if no group of that name can own shards */
+    static void check(ShardMap map, String name) {
+        List<String> known = map.dataGroups().stream().map(ShardMap.Group::name).toList();
+        if (known.contains(name)) {
+            return;
+        }
+        ShardMap.Group group = map.group(name);
+        if (group != null) {
+            throw UserException.usage(
+                    "'" + name + "' is the group of the controller: it has no shards and always " + "stays.", null);
+        }
+        throw UserException.usage(
+                "There is no group '" + name + "'." + Words.didYouMean(name, known),
+                known.isEmpty()
+                        ? "there are no groups yet: kvctl join GROUP NODE..."
+                        : "groups: " + String.join(", ", known));
+    }
+}

@@ -1,0 +1,123 @@
+package kvctl.cli.command.shard;
+
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import kvctl.cli.command.status.ShardsView;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.ShardStatus;
+import kvctl.protocol.SizeText;
+import picocli.CommandLine.Command;
+
+@Command(
+        name = "migrations",
+        header = "Show the shards that are moving to another group.",
+        description =
+                "%nPHASE: waiting (nothing copied yet), copying (the old group still serves the shard), frozen (the "
+                        + "last changes are being copied; no group serves the shard for a moment), installed (the "
+                        + "new group serves it). The command measures for a moment to show the rate.",
+        footer = {
+            "  Show all moves:",
+            "    kvctl migrations",
+            "  As JSON:",
+            "    kvctl migrations -o json",
+            "  Repeat it every second, at the prompt:",
+            "    \\watch 1 migrations"
+        })
+public final class Migrations implements Callable<Integer> {
+    private static final long BETWEEN_MS = 250;
+
+    private final Shell shell;
+
+    public Migrations(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        ShardsView view = shell.connection().ask(ShardsView::ask);
+        Map<Integer, Long> before = view.copied();
+        long startNs = shell.time().nowNs();
+        boolean moves = !before.isEmpty() && !view.map().steering().paused();
+        if (moves) {
+            shell.pause(BETWEEN_MS);
+            view = shell.connection().ask(ShardsView::ask);
+        }
+        double seconds = (shell.time().nowNs() - startNs) / 1e9;
+        ShardMap map = view.map();
+        try (Rows rows = rows()) {
+            for (int shard = 0; shard < map.movingTo().length; shard++) {
+                if (map.movingTo()[shard] == ShardMap.NO_GROUP) {
+                    continue;
+                }
+                ShardStatus target = view.atTarget(shard);
+                Long was = moves ? before.get(shard) : null;
+                rows.row(
+                        List.of(),
+                        shard,
+                        view.groupName(map.shardGroups()[shard]),
+                        view.groupName(map.movingTo()[shard]),
+                        phase(view, shard),
+                        (long) (view.arrived(shard) * 100),
+                        target == null ? null : (Object) target.copiedBytes(),
+                        target == null ? null : (Object) target.totalBytes(),
+                        was == null || target == null
+                                ? null
+                                : (Object) (long) (Math.max(0, target.copiedBytes() - was) / seconds),
+                        view.waitsFor(shard));
+            }
+            rows.after("configuration", map.number());
+            rows.after("paused", map.steering().paused());
+            rows.after("limit_bytes_per_s", map.steering().bytesPerS());
+        }
+        tell(map);
+        return 0;
+    }
+
+    private Rows rows() {
+        return shell.rows(
+                "migrations",
+                Column.number("shard"),
+                Column.text("from"),
+                Column.text("to"),
+                Column.text("phase"),
+                Column.number("percent").as("%"),
+                Column.size("copied_bytes", "COPIED"),
+                Column.size("total_bytes", "OF"),
+                new Column("bytes_per_s", "PER S", Column.Kind.SIZE),
+                Column.text("waits_for"));
+    }
+
+    private static String phase(ShardsView view, int shard) {
+        ShardStatus owner = view.atOwner(shard);
+        ShardStatus target = view.atTarget(shard);
+        if (target != null && target.state().equals("serving")) {
+            return "installed";
+        }
+        if (owner != null && owner.state().equals("frozen")) {
+            return "frozen";
+        }
+        boolean copying =
+                owner != null && owner.state().equals("copying") || target != null && target.copiedBytes() > 0;
+        return copying ? "copying" : "waiting";
+    }
+
+    /** For humans only: what the rows do not say. */
+    private void tell(ShardMap map) {
+        if (!shell.console().errIsTty()) {
+            return;
+        }
+        if (map.moves() == 0) {
+            shell.note("No shard is moving; configuration " + map.number() + " is complete.");
+        }
+        if (map.steering().paused()) {
+            shell.note("Moves are paused; kvctl migrate resume continues them.");
+        } else if (map.steering().bytesPerS() > 0) {
+            shell.note("Each group copies at most " + SizeText.of(map.steering().bytesPerS())
+                    + "/s; kvctl migrate throttle off lifts the limit.");
+        }
+    }
+}

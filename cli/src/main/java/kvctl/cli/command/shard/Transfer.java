@@ -1,0 +1,50 @@
+package kvctl.cli.command.shard;
+
+import java.util.concurrent.Callable;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "transfer",
+        header = "Make another node the leader of a group.",
+        description = "%nNo data is lost; clients only wait for a moment.",
+        footer = {"  Make n2 the leader of g1:", "    kvctl transfer g1 n2", "  Check who leads:", "    kvctl status"})
+public final class Transfer implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(index = "0", paramLabel = "GROUP", description = "The name of the group.")
+    private String name;
+
+    @Parameters(index = "1", paramLabel = "NODE", description = "The node that should lead it.")
+    private String node;
+
+    public Transfer(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        ShardMap map = shell.connection().freshMap();
+        ShardMap.Group group = Replica.group(map, name);
+        int nodeId = Replica.node(map, node);
+        if (!group.nodeIds().contains(nodeId)) {
+            throw UserException.usage(
+                    node + " has no replica of " + name + ".", "kvctl replica add " + name + " " + node);
+        }
+        int before = shell.connection().view(map).leaderId(group.groupId());
+        if (!shell.connection().handOver(group, nodeId, shell.settings().requestMs())) {
+            throw new UserException(
+                    ExitCode.NO_QUORUM, node + " does not lead " + name + " yet.", "kvctl status shows the leader");
+        }
+        try (Rows rows = shell.done("transfer", Column.text("group"), Column.text("from"), Column.text("to"))) {
+            rows.row(name, before == 0 ? null : map.nodeName(before), node);
+        }
+        return 0;
+    }
+}

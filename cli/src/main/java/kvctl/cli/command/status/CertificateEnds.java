@@ -1,0 +1,45 @@
+package kvctl.cli.command.status;
+
+import java.util.Comparator;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import kvctl.client.KvClient;
+import kvctl.client.Machines;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.Tls;
+import kvctl.protocol.Vitals;
+
+/** The ends of the certificates that nodes run with; the files may have been renewed since. */
+final class CertificateEnds {
+    private CertificateEnds() {}
+
+    /** The ends by the node's name. Nodes are missing that do not answer, have no TLS, or are too old to tell. */
+    static CompletableFuture<Map<String, Tls.Ends>> ask(KvClient client, ClusterView view) {
+        return view.askEach(
+                        id -> Machines.vitals(client, id, ClusterView.NODE_MS).thenApply(Vitals::ends))
+                .thenApply(view::byName);
+    }
+
+    /** The earliest ends, and what to do if they are near. @param ends of at least one node */
+    static String note(Map<String, Tls.Ends> ends, long nowMs) {
+        Map.Entry<String, Tls.Ends> first = ends.entrySet().stream()
+                .min(Comparator.comparingLong((Map.Entry<String, Tls.Ends> each) ->
+                                each.getValue().certificateMs())
+                        .thenComparing(Map.Entry::getKey))
+                .orElseThrow();
+        long authorityMs =
+                ends.values().stream().mapToLong(Tls.Ends::authorityMs).min().orElseThrow();
+        Tls.Ends earliest = new Tls.Ends(first.getValue().certificateMs(), authorityMs);
+        String day = Tls.Ends.day(earliest.certificateMs());
+        boolean areAlike = ends.values().stream()
+                .allMatch(each -> Tls.Ends.day(each.certificateMs()).equals(day));
+        String dates = (areAlike ? "The nodes' certificates are" : "The certificate of " + first.getKey() + " is")
+                + " valid until " + day + ", the authority until " + Tls.Ends.day(authorityMs) + ".";
+        if (!earliest.isSoon(nowMs)) {
+            return dates;
+        }
+        boolean needsAuthority = new Tls.Ends(authorityMs, authorityMs).isSoon(nowMs);
+        return dates + " Renew now: kvctl cluster certs -f TOPOLOGY "
+                + (needsAuthority ? "--new-authority add" : "--days 365");
+    }
+}

@@ -1,0 +1,217 @@
+package kvctl.cli.command.status;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Ink;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.TextWidth;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Target;
+import kvctl.cli.core.syntax.Words;
+import kvctl.client.KvException;
+import kvctl.client.Machines;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.Wiped;
+import kvctl.protocol.Build;
+import kvctl.protocol.FileFlaw;
+import kvctl.protocol.Tls;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+
+@Command(
+        name = "doctor",
+        header = "Check a cluster and its machines, and say what to do about each finding.",
+        description =
+                "%nIt checks the nodes, their groups and links, the owner and rights of folders, free space, open files, "
+                        + "clocks, certificates, versions, active faults and the age of the last backup. It changes "
+                        + "nothing.%n%nA finding is ok, a warning (the cluster serves, but needs attention) or a problem "
+                        + "(something has failed, or is about to). The exit code is 10 if there is a problem, and 0 "
+                        + "otherwise.",
+        footer = {
+            "  Check the current cluster:",
+            "    kvctl doctor",
+            "  One line of JSON for each finding:",
+            "    kvctl doctor -o ndjson"
+        })
+public final class Doctor implements Callable<Integer> {
+    private static final int LEVEL_COLUMNS = 9;
+    private static final int CHECK_COLUMNS = 14;
+    private static final int TEXT_COLUMNS_LEAST = 30;
+
+    private final Shell shell;
+
+    public Doctor(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        shell.refuseRaw("doctor");
+        List<Finding> findings = examine(Target.find(shell.console().env(), shell.settings()));
+        show(findings);
+        long problems = findings.stream()
+                .filter(finding -> finding.level() == Finding.Level.PROBLEM)
+                .count();
+        if (problems > 0) {
+            throw new UserException(
+                    ExitCode.EXPECTATION,
+                    problems == 1 ? "1 problem was found." : problems + " problems were found.",
+                    null);
+        }
+        return 0;
+    }
+
+    private List<Finding> examine(Target target) {
+        Connection connection;
+        ClusterView view;
+        try {
+            connection = shell.connection();
+            view = connection.viewForDecision();
+        } catch (KvException | UserException e) {
+            UserException known = shell.errors().known(e);
+            String advice = known.hint() == null
+                    ? "Look at the processes of the nodes, and at their logs."
+                    : Examination.sentence(known.hint());
+            return Examination.without(here(target, List.of()), known.getMessage(), advice);
+        }
+        long limitMs = shell.settings().requestMs();
+        Map<Integer, String> builds = connection.ask(client -> view.versions(client, limitMs));
+        return Examination.of(here(target, Wiped.among(view, target.dir())), view, builds, answers(connection, view));
+    }
+
+    /** The answers by the names of the nodes, in the order of the map. */
+    private Map<String, Examination.Answer> answers(Connection connection, ClusterView view) {
+        return view.byName(connection.ask(client -> view.askEach(id -> {
+            long askedMs = System.currentTimeMillis();
+            return Machines.vitals(client, id, shell.settings().requestMs())
+                    .thenApply(vitals -> new Examination.Answer(vitals, askedMs, System.currentTimeMillis()));
+        })));
+    }
+
+    /** The beginning of a command that reaches the same cluster. */
+    private String command() {
+        Settings settings = shell.settings();
+        return "kvctl" + option("-c", settings.cluster())
+                + option("--tls", settings.access().tls())
+                + option("--token-file", settings.access().tokenFile());
+    }
+
+    private static String option(String name, String value) {
+        return value == null ? "" : " " + name + " " + Words.quoted(value);
+    }
+
+    private Examination.Here here(Target target, List<String> wiped) {
+        ClusterDir dir = target.dir();
+        Map<String, List<FileFlaw>> data = new LinkedHashMap<>();
+        List<Path> secrets = new ArrayList<>();
+        if (dir != null) {
+            Endpoints endpoints = dir.endpoints();
+            endpoints.nodes().forEach(node -> data.put(node.name(), FileFlaw.ofData(dir.dataDir(node.name()))));
+            secrets.addAll(secretsIn(endpoints.tokens().isEmpty() ? dir.tokensDir() : Path.of(endpoints.tokens())));
+        }
+        Path tls = target.credentials().folder();
+        if (tls != null) {
+            secrets.addAll(secretsIn(tls));
+        }
+        if (shell.settings().access().tokenFile() != null) {
+            secrets.add(Path.of(shell.settings().access().tokenFile()));
+        }
+        return new Examination.Here(
+                target.name(),
+                command(),
+                Build.THIS.name(),
+                System.currentTimeMillis(),
+                dir != null,
+                data,
+                wiped,
+                secrets.stream()
+                        .flatMap(file -> FileFlaw.ofSecret(file).stream())
+                        .distinct()
+                        .toList(),
+                tls == null ? null : ends(tls));
+    }
+
+    private static List<Path> secretsIn(Path folder) {
+        try (Stream<Path> files = Files.list(folder)) {
+            return files.filter(file -> file.toString().endsWith(".token")
+                            || file.toString().endsWith("-key.pem"))
+                    .sorted()
+                    .toList();
+        } catch (IOException e) {
+            return List.of(); // Connecting fails then, and says why.
+        }
+    }
+
+    private static Tls.Ends ends(Path folder) {
+        try {
+            return Tls.ends(folder, "client");
+        } catch (IOException e) {
+            return null; // A client may have no certificate; connecting tells of one that is damaged.
+        }
+    }
+
+    void show(List<Finding> findings) {
+        if (shell.writesTable()) {
+            findings.forEach(this::draw);
+            return;
+        }
+        try (Rows rows = shell.rows(
+                "doctor",
+                Column.text("level"),
+                Column.text("check"),
+                Column.text("node"),
+                Column.text("finding"),
+                Column.text("advice"))) {
+            findings.forEach(
+                    each -> rows.row(each.level().word(), each.check(), each.node(), each.text(), each.advice()));
+        }
+    }
+
+    /** A table would cut the sentences at the edge of the terminal. */
+    private void draw(Finding finding) {
+        Console console = shell.console();
+        Ink ink = switch (finding.level()) {
+            case OK -> Ink.GREEN;
+            case WARNING -> Ink.YELLOW;
+            case PROBLEM -> Ink.RED;
+        };
+        String before = console.paint(ink, TextWidth.fit(finding.level().word(), LEVEL_COLUMNS))
+                + TextWidth.fit(finding.check(), CHECK_COLUMNS);
+        String indent = " ".repeat(LEVEL_COLUMNS + CHECK_COLUMNS);
+        for (String line : lines(finding.text())) {
+            console.line(before + line);
+            before = indent;
+        }
+        if (finding.advice() != null) {
+            lines(finding.advice()).forEach(line -> console.line(indent + console.paint(Ink.CYAN, line)));
+        }
+    }
+
+    /** Paths and refusals come from other machines, and a terminal would obey their control characters. */
+    private List<String> lines(String text) {
+        int columns = shell.console().outIsTty() ? shell.console().columns() : 0;
+        int room = columns - LEVEL_COLUMNS - CHECK_COLUMNS;
+        return text.lines()
+                .map(line -> Bytes.shown(Bytes.of(line.strip()), true))
+                // A command stays in one line, so that it can be copied.
+                .flatMap(line -> room < TEXT_COLUMNS_LEAST || line.matches("(kvctl|chmod|sudo) .*")
+                        ? Stream.of(line)
+                        : TextWidth.wrapped(line, room).stream())
+                .toList();
+    }
+}

@@ -1,0 +1,91 @@
+package kvctl.cli.command.status;
+
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Shards;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "locate",
+        header = "Show where keys are stored: shard, group, leader and replicas.",
+        description =
+                "%nThe key's name alone decides its shard, so the key need not exist, and no data is read. LEADER is "
+                        + "the latest leader known to the node that was asked.",
+        footer = {
+            "  Show where a key is stored:",
+            "    kvctl locate city",
+            "  Check that two keys with the same {tag} share a shard:",
+            "    kvctl locate '{user1}:name' '{user1}:age'"
+        })
+public final class Locate implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(arity = "1..*", paramLabel = "KEY", description = "The keys; they need not exist.")
+    private List<String> keys;
+
+    public Locate(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        List<byte[]> wanted = keys.stream().map(Keys::of).toList();
+        ShardMap map = shell.connection().freshMap();
+        ClusterView view = null;
+        try (Rows rows = shell.rows(
+                "locate",
+                Column.bytes("key"),
+                Column.number("shard"),
+                Column.text("group"),
+                Column.text("leader"),
+                Column.text("replicas"),
+                Column.text("moving_to"))) {
+            for (byte[] key : wanted) {
+                int shard = Shards.of(key, map.shardGroups().length);
+                ShardMap.Group owner = map.owner(shard);
+                if (view == null && owner != null && owner.leaderId() == 0) {
+                    view = shell.connection().view(map);
+                }
+                ShardMap.Group target = map.taker(shard);
+                rows.row(
+                        key,
+                        shard,
+                        owner == null ? null : owner.name(),
+                        owner == null ? null : leader(map, owner, view),
+                        owner == null ? List.of() : names(map, owner.nodeIds()),
+                        target == null ? null : target.name());
+            }
+        }
+        return 0;
+    }
+
+    private static String leader(ShardMap map, ShardMap.Group group, ClusterView view) {
+        if (group.leaderId() != 0) {
+            return nodeName(map, group.leaderId());
+        }
+        ClusterView.Node leader = view.leader(group.groupId());
+        return leader == null ? null : leader.place().name();
+    }
+
+    public static List<String> names(ShardMap map, List<Integer> nodeIds) {
+        return nodeIds.stream()
+                .map(id -> Objects.requireNonNullElse(nodeName(map, id), "node " + id))
+                .toList();
+    }
+
+    private static String nodeName(ShardMap map, int nodeId) {
+        return map.nodes().stream()
+                .filter(node -> node.nodeId() == nodeId)
+                .map(ShardMap.Node::name)
+                .findFirst()
+                .orElse(null);
+    }
+}

@@ -1,0 +1,65 @@
+package kvctl.cli.command.status;
+
+import java.util.List;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Ink;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
+import kvctl.cluster.local.StageDir;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
+
+/** The table of {@code status} for a cluster of somebody's own program: one group, of which is known what the program tells. */
+final class ProgramStatus {
+    private ProgramStatus() {}
+
+    static void show(Shell shell, ClusterView view) {
+        ShardMap.Group group = view.groups().get(0);
+        try (Rows rows = shell.rows(
+                "status",
+                Column.text("node").as("  NODE"),
+                Column.text("state"),
+                Column.number("pid"),
+                Column.text("addr"),
+                Column.text("role"),
+                Column.number("term"),
+                Column.number("commit"),
+                Column.number("log"),
+                Column.size("data_bytes", "DATA"))) {
+            view.nodes().forEach(node -> row(rows, view, node, node.replica(group.groupId())));
+        }
+        Spare spare = Spare.of(view, group);
+        // Redis has a master, but no majority has a say in it.
+        if (spare.quorum().isUntold()
+                || !StageDir.hasPorts(shell.connection().target().dir())) {
+            Spare.sentences(List.of(spare)).forEach(shell.console()::line);
+        }
+    }
+
+    private static void row(Rows rows, ClusterView view, ClusterView.Node node, NodeStatus.Replica replica) {
+        String name = node.place().name();
+        String address = node.place().host() + ":" + node.place().port();
+        if (replica == null) {
+            String state = node.problem().code() == KvException.Code.UNREACHABLE ? "down" : "silent";
+            rows.row(List.of(Ink.PLAIN, Ink.RED), "x " + name, state, null, address, null, null, null, null, null);
+            return;
+        }
+        boolean leads = node.equals(view.leader(replica.groupId()));
+        boolean isApart = node.apart(replica.groupId(), view.leaderId(replica.groupId())) != null;
+        boolean isTold = !replica.is(Role.UNTOLD);
+        rows.row(
+                List.of(leads ? Ink.BOLD : Ink.PLAIN, Ink.GREEN),
+                (leads ? "* " : isApart ? "~ " : "  ") + name,
+                "up",
+                node.status().pid(),
+                address,
+                isTold ? replica.role() : null,
+                isTold ? replica.term() : null,
+                isTold ? replica.commitIndex() : null,
+                isTold ? replica.lastLogIndex() : null,
+                node.status().dataBytes());
+    }
+}

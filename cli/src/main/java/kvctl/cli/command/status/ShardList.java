@@ -1,0 +1,84 @@
+package kvctl.cli.command.status;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.Ink;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.ShardStatus;
+import picocli.CommandLine.Command;
+
+@Command(
+        name = "shards",
+        header = "Show which group owns which shard, and how much data is in it.",
+        description = "%nKEYS, BYTES, READS and WRITES come from the leader of the owning group; reads and writes are "
+                + "counted since its node started. In the state 'copying' the group still serves the shard; "
+                + "'frozen' means that another group is about to take over. On a terminal a drawing comes "
+                + "first, with one cell per shard.",
+        footer = {
+            "  Show all shards:",
+            "    kvctl shards",
+            "  Show only those that are moving:",
+            "    kvctl shards -o json | jq '.rows[] | select(.moving_to)'"
+        })
+public final class ShardList implements Callable<Integer> {
+    private final Shell shell;
+
+    public ShardList(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        ShardsView view = shell.connection().ask(ShardsView::ask);
+        Format format = shell.settings().format();
+        Console console = shell.console();
+        if (console.outIsTty() && (format == Format.TABLE || format == Format.AUTO)) {
+            new ShardDrawing(console, view.map()).draw();
+        }
+        try (Rows rows = shell.rows(
+                "shards",
+                Column.number("shard"),
+                Column.text("group"),
+                Column.text("state"),
+                Column.text("moving_to"),
+                Column.number("keys"),
+                Column.size("data_bytes", "BYTES"),
+                Column.number("reads"),
+                Column.number("writes"))) {
+            for (int shard = 0; shard < view.map().shardGroups().length; shard++) {
+                ShardStatus status = view.atOwner(shard);
+                rows.row(
+                        List.of(Ink.PLAIN, Ink.PLAIN, ink(view, shard, status)),
+                        shard,
+                        view.groupName(view.map().shardGroups()[shard]),
+                        state(view, shard, status),
+                        view.groupName(view.map().movingTo()[shard]),
+                        status == null ? null : (Object) status.keys(),
+                        status == null ? null : (Object) status.bytes(),
+                        status == null ? null : (Object) status.reads(),
+                        status == null ? null : (Object) status.writes());
+            }
+            rows.after("configuration", view.map().number());
+        }
+        return 0;
+    }
+
+    private static String state(ShardsView view, int shard, ShardStatus status) {
+        if (status != null) {
+            return status.state();
+        }
+        return view.map().shardGroups()[shard] == ShardMap.NO_GROUP ? "unowned" : "silent";
+    }
+
+    private static Ink ink(ShardsView view, int shard, ShardStatus status) {
+        if (view.map().movingTo()[shard] != ShardMap.NO_GROUP) {
+            return Ink.YELLOW;
+        }
+        return status == null ? Ink.RED : Ink.GREEN;
+    }
+}

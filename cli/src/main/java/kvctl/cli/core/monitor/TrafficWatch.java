@@ -1,0 +1,69 @@
+package kvctl.cli.core.monitor;
+
+import java.util.ArrayDeque;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import kvctl.cluster.local.StageDir;
+import kvctl.node.external.LoggedMessage;
+import kvctl.node.external.Remark;
+
+/** Follows the message log of a cluster of programs, and makes as little of it as a page can draw. */
+final class TrafficWatch {
+    private static final int SENT_MOST = 80;
+    private static final int TYPES_MOST = 40;
+    private static final long SECOND_MS = 1_000;
+
+    private final StageDir stage;
+    private final MessageFiles messages;
+    private final ArrayDeque<Counted> lately = new ArrayDeque<>();
+    private long place;
+
+    private record Counted(long atMs, Map<String, Integer> byType) {}
+
+    TrafficWatch(StageDir stage) {
+        this.stage = stage;
+        this.messages = new MessageFiles(stage.root());
+        this.place = messages.end();
+    }
+
+    /** What has been logged since the last call. */
+    Traffic next(List<String> nodes, long nowMs) {
+        Set<Traffic.Sent> sent = new LinkedHashSet<>();
+        Map<String, Integer> byType = new TreeMap<>();
+        place = Math.min(place, messages.end()); // A cluster that is made anew begins its log again.
+        place = messages.forward(place, message -> {
+            if (message.fate() != LoggedMessage.Fate.HELD) { // It is logged again when it arrives.
+                String type = MessageText.shown(message.type());
+                count(byType, type, 1);
+                if (sent.size() < SENT_MOST) {
+                    String from = MessageFilter.lane(nodes, message.from());
+                    String to = MessageFilter.lane(nodes, message.to());
+                    sent.add(new Traffic.Sent(from, to, type, MessageText.isLost(message)));
+                }
+            }
+            return true;
+        });
+        lately.add(new Counted(nowMs, byType));
+        lately.removeIf(each -> each.atMs() <= nowMs - SECOND_MS);
+        Map<String, Integer> perSecond = new TreeMap<>();
+        lately.forEach(each -> each.byType().forEach((type, count) -> count(perSecond, type, count)));
+        return new Traffic(
+                List.copyOf(sent),
+                perSecond,
+                stage.remarks(0).stream().map(TrafficWatch::wrong).toList());
+    }
+
+    /** A program may invent a type for each message. */
+    private static void count(Map<String, Integer> byType, String type, int count) {
+        byType.merge(byType.size() < TYPES_MOST || byType.containsKey(type) ? type : "others", count, Integer::sum);
+    }
+
+    private static Traffic.Wrong wrong(Remark remark) {
+        String kind = remark.kind().name().toLowerCase(Locale.ROOT);
+        return new Traffic.Wrong(remark.atMs(), Remark.timeOfDay(remark.atMs()), kind, remark.text());
+    }
+}

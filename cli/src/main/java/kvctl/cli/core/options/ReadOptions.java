@@ -1,0 +1,67 @@
+package kvctl.cli.core.options;
+
+import java.util.List;
+import java.util.SplittableRandom;
+import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.Words;
+import kvctl.client.Reads;
+import kvctl.text.UserException;
+import picocli.CommandLine.Option;
+
+/** Options that say how to read; without them the settings of the shell hold. */
+public final class ReadOptions {
+    public static final String LEVEL =
+            "What the read has to see. linearizable: every write that was acknowledged before it. lease: the same, as long "
+                    + "as the clocks of nodes run at rates that differ by 10 %% at most. stale: what any replica has. "
+                    + "stale:500ms: every write that was acknowledged more than 500 ms before it (KVCTL_READ).";
+    public static final String NODE =
+            "Read from this node, whether it leads or not: a name, leader:GROUP, follower:GROUP, "
+                    + "leader-of:KEY or follower-of:KEY. each: from the replicas in turn.";
+
+    @Option(names = "--read", paramLabel = "LEVEL", description = LEVEL)
+    private String level;
+
+    @Option(
+            names = {"--from", "--from-node"},
+            paramLabel = "NODE",
+            description = NODE)
+    private String from;
+
+    /** How to read; null: as the cluster's topology says. */
+    public Reads of(Shell shell) {
+        return of(shell, level, from);
+    }
+
+    /** The same again, as words of a command line with a blank before them. */
+    public String words() {
+        return (level == null ? "" : " --read " + Words.quoted(level))
+                + (from == null ? "" : " --from " + Words.quoted(from));
+    }
+
+    public static Reads of(Shell shell, String level, String from) {
+        Reads reads = level == null ? shell.settings().reads() : Consistency.reads(level);
+        if (from == null) {
+            return reads;
+        }
+        Reads asked = reads == null ? Reads.LINEARIZABLE : reads;
+        return asked.from(from.equals("each") ? Reads.EACH : node(shell, from));
+    }
+
+    /** Id of the one node that the word means. */
+    public static int node(Shell shell, String word) {
+        List<Integer> nodes = nodes(shell, word);
+        if (nodes.size() != 1) {
+            throw UserException.usage(
+                    "'" + word + "' is more than one node.", "name one node; --from each asks the replicas in turn");
+        }
+        return nodes.get(0);
+    }
+
+    /** Ids of the nodes that the word means, as in {@code n1,n5}. */
+    public static List<Integer> nodes(Shell shell, String word) {
+        Places places = new Places(shell);
+        return new NodeSelector(places, new SplittableRandom())
+                .select(List.of(word)).stream().map(places::id).toList();
+    }
+}

@@ -1,0 +1,214 @@
+package kvctl.cli.core.output;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import kvctl.text.Bytes;
+
+/** Aligned columns for humans: two blanks between them, no boxes. */
+final class Table {
+    private static final int GAP = 2;
+
+    /** A page ends early when its cells are this large together. */
+    private static final int MAX_PAGE_BYTES = 5 << 20;
+
+    /** Text that exceeds this is printed before its page is complete, and so without a pager. */
+    private static final int MAX_BUFFERED_CHARS = 2 << 20;
+
+    private final Console console;
+    private final List<Column> columns;
+    private final boolean vertical;
+    private final List<Row> rows = new ArrayList<>();
+    private final StringBuilder out = new StringBuilder();
+    private long pageBytes;
+    private boolean hasPrinted;
+    private int[] widths;
+    private boolean[] hidden;
+    private long written;
+
+    /**
+     * @param inks null for the header
+     * @param largeValues for each column, a value that is escaped only while it is printed, or null. Its cell is empty, so it does not
+     *     widen the column.
+     */
+    private record Row(List<Ink> inks, String[] cells, byte[][] largeValues) {}
+
+    /** @param vertical one line per cell, as {@code \x} switches on */
+    Table(Console console, List<Column> columns, boolean vertical) {
+        this.console = console;
+        this.columns = columns;
+        this.vertical = vertical;
+    }
+
+    void row(List<Ink> rowInks, Object... cells) {
+        String[] row = new String[columns.size()];
+        byte[][] largeValues = new byte[row.length][];
+        for (int i = 0; i < row.length; i++) {
+            boolean isCut = !vertical && i == row.length - 1 && console.width() > 0;
+            Object cell = isCut && cells[i] instanceof byte[] bytes ? LargeText.firstSlice(bytes) : cells[i];
+            if (cell instanceof byte[] bytes && bytes.length > LargeText.SLICE_BYTES) {
+                largeValues[i] = bytes;
+                pageBytes += bytes.length;
+            }
+            row[i] = largeValues[i] == null ? columns.get(i).shown(joined(cell)) : "";
+            if (isCut && row[i].length() > 2 * console.width()) {
+                row[i] = row[i].substring(0, 2 * console.width()) + '…';
+            }
+            pageBytes += row[i].length();
+        }
+        rows.add(new Row(rowInks, row, largeValues));
+        if (rows.size() == Rows.TABLE_PAGE || pageBytes > MAX_PAGE_BYTES) {
+            page(false);
+            print();
+        }
+    }
+
+    private static Object joined(Object cell) {
+        if (cell instanceof List<?> list) {
+            return String.join(" ", list.stream().map(Object::toString).toList());
+        }
+        return cell instanceof Map<?, ?> map ? Rows.map(map) : cell;
+    }
+
+    void finish(boolean mayPage) {
+        boolean whole = written == 0;
+        page(whole);
+        if (hasPrinted || !mayPage || !Pager.show(console, out.toString())) {
+            print();
+        }
+    }
+
+    private void print() {
+        console.print(out.toString());
+        console.flush();
+        out.setLength(0);
+        hasPrinted = true;
+    }
+
+    private void append(String text) {
+        out.append(text);
+        if (out.length() > MAX_BUFFERED_CHARS) {
+            print();
+        }
+    }
+
+    private void appendLarge(byte[] value) {
+        for (byte[] slice : LargeText.slices(value)) {
+            append(Bytes.shown(slice, false));
+        }
+    }
+
+    /**
+     * The rows at hand, below a header if it is the first page.
+     *
+     * @param isWhole no other page comes before or after it
+     */
+    private void page(boolean isWhole) {
+        if (vertical) {
+            verticalPage();
+        } else if (!rows.isEmpty()) {
+            boolean first = widths == null;
+            measure();
+            if (first) {
+                hide(isWhole);
+                String[] headings = columns.stream().map(Column::heading).toArray(String[]::new);
+                line(new Row(null, headings, new byte[headings.length][]));
+            }
+            rows.forEach(this::line);
+        }
+        written += rows.size();
+        rows.clear();
+        pageBytes = 0;
+    }
+
+    private void verticalPage() {
+        int width = columns.stream()
+                .mapToInt(c -> TextWidth.of(c.heading().strip()))
+                .max()
+                .orElse(0);
+        for (int i = 0; i < rows.size(); i++) {
+            out.append(console.paint(Ink.DIM, "-- " + (written + i + 1) + " --"))
+                    .append('\n');
+            for (int c = 0; c < columns.size(); c++) {
+                String heading = columns.get(c).heading().strip();
+                out.append(console.paint(Ink.BOLD, heading)).append(" ".repeat(width - TextWidth.of(heading) + GAP));
+                Row row = rows.get(i);
+                if (row.largeValues[c] != null) {
+                    appendLarge(row.largeValues[c]);
+                }
+                append((columns.get(c).heading().startsWith(" ") ? row.cells[c].strip() : row.cells[c]) + "\n");
+            }
+        }
+    }
+
+    private void measure() {
+        if (widths == null) {
+            widths = columns.stream().mapToInt(c -> TextWidth.of(c.heading())).toArray();
+        }
+        for (Row row : rows) {
+            for (int i = 0; i < widths.length; i++) {
+                widths[i] = Math.max(widths[i], TextWidth.of(row.cells[i]));
+            }
+        }
+    }
+
+    /** Hides columns in which no row has anything, then as many of those that may go as the terminal has no room for. */
+    private void hide(boolean isWhole) {
+        hidden = new boolean[widths.length];
+        for (int i = 1; i < widths.length; i++) {
+            int column = i;
+            hidden[i] = isWhole
+                    && columns.get(i).kind() != Column.Kind.BYTES // An empty value is a value.
+                    && rows.stream().allMatch(row -> row.cells[column].isEmpty());
+        }
+        int room = console.outIsTty() ? console.columns() : console.width();
+        for (int i = 0; i < widths.length && room > 0 && width() > room; i++) {
+            hidden[i] |= columns.get(i).ifRoom();
+        }
+    }
+
+    private int width() {
+        return IntStream.range(0, widths.length)
+                        .filter(this::isShown)
+                        .map(i -> widths[i] + GAP)
+                        .sum()
+                - GAP;
+    }
+
+    private boolean isShown(int column) {
+        return !hidden[column];
+    }
+
+    private void line(Row row) {
+        List<Ink> rowInks = row.inks;
+        String[] cells = row.cells;
+        StringBuilder line = new StringBuilder();
+        int used = 0;
+        for (int i = 0; i < cells.length; i++) {
+            if (!isShown(i)) {
+                continue;
+            }
+            boolean last = IntStream.range(i + 1, cells.length).noneMatch(this::isShown);
+            if (row.largeValues[i] != null) {
+                append(line.toString());
+                appendLarge(row.largeValues[i]);
+                line = new StringBuilder(" ".repeat(GAP));
+                continue;
+            }
+            String cell = last ? cut(cells[i], console.width() - used) : cells[i];
+            String pad = " ".repeat(Math.max(0, widths[i] - TextWidth.of(cell)));
+            Ink ink = rowInks == null ? Ink.BOLD : i < rowInks.size() ? rowInks.get(i) : null;
+            String painted = ink == null || cell.isEmpty() ? cell : console.paint(ink, cell);
+            boolean right = columns.get(i).alignsRight();
+            line.append(right ? pad + painted : painted + (last ? "" : pad)).append(last ? "" : " ".repeat(GAP));
+            used += widths[i] + GAP;
+        }
+        append(line.toString().stripTrailing() + "\n");
+    }
+
+    /** @param room columns that are left on the terminal; below 10 it is unknown or not worth cutting for */
+    private static String cut(String text, int room) {
+        return room < 10 ? text : TextWidth.cut(text, room);
+    }
+}

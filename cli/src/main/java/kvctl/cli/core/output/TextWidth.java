@@ -1,0 +1,66 @@
+package kvctl.cli.core.output;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.jline.utils.WCWidth;
+
+/** How many columns text takes on a terminal: some letters take two, and marks above others none. */
+public final class TextWidth {
+    private TextWidth() {}
+
+    public static int of(String text) {
+        int width = 0;
+        for (int i = 0; i < text.length(); ) {
+            int c = text.codePointAt(i);
+            width += of(c);
+            i += Character.charCount(c);
+        }
+        return width;
+    }
+
+    /** At most so many columns of it, the last one {@code …} if something is missing. */
+    public static String cut(String text, int columns) {
+        if (of(text) <= columns) {
+            return text;
+        }
+        StringBuilder out = new StringBuilder();
+        int used = 0;
+        for (int i = 0; i < text.length(); ) {
+            int c = text.codePointAt(i);
+            used += of(c);
+            if (used > columns - 1) {
+                break;
+            }
+            out.appendCodePoint(c);
+            i += Character.charCount(c);
+        }
+        return columns < 1 ? "" : out.append('…').toString();
+    }
+
+    /** Exactly so many columns: cut, or with blanks behind it. */
+    public static String fit(String text, int columns) {
+        String cut = cut(text, columns);
+        return cut + " ".repeat(Math.max(0, columns - of(cut)));
+    }
+
+    /** The words of a text in lines that end between them, if none is longer than a line. */
+    public static List<String> wrapped(String text, int columns) {
+        List<String> lines = new ArrayList<>();
+        StringBuilder line = new StringBuilder();
+        for (String word : text.split("\\s+")) {
+            if (!line.isEmpty() && line.length() + 1 + word.length() > columns) {
+                lines.add(line.toString());
+                line.setLength(0);
+            }
+            line.append(line.isEmpty() ? "" : " ").append(word);
+        }
+        lines.add(line.toString());
+        return lines;
+    }
+
+    /** Enclosed letters, and the two that make a flag, take one column each; JLine takes them for wide. */
+    private static int of(int c) {
+        boolean isNarrow = c < 0x300 || c >= 0x1f100 && c <= 0x1f18d || c >= 0x1f1e6 && c <= 0x1f1ff;
+        return isNarrow ? 1 : Math.max(0, WCWidth.wcwidth(c));
+    }
+}

@@ -1,0 +1,124 @@
+package kvctl.cli.core.shell;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.syntax.Copied;
+import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.text.UserException;
+
+/** Runs a command line that the tokenizer has split. */
+public final class CommandRun {
+    private CommandRun() {}
+
+    /** Runs it, and sends its output through the shell if there is a {@code \|} in it. Returns its exit code. */
+    public static int run(Shell shell, Runner commands, Tokenizer.Line line) {
+        String[] all = line.words();
+        String[] words = own(all);
+        for (int i = 2; words != all && i < all.length; i++) {
+            if (all[i].equals("kvctl") && all[i - 1].endsWith(";") && isBare(line, i - 1)) {
+                int first = run(shell, commands, part(line, 0, i, null));
+                int rest = run(shell, commands, part(line, i, all.length, line.pipe()));
+                return first == 0 ? rest : first;
+            }
+        }
+        return line.pipe() == null ? commands.run(words) : runPiped(shell, commands, words, line.pipe());
+    }
+
+    private static boolean isBare(Tokenizer.Line line, int token) {
+        return line.tokens().get(token).quote() == 0;
+    }
+
+    /** Some of the line's words as a line of their own, without the semicolon at their end. */
+    private static Tokenizer.Line part(Tokenizer.Line line, int from, int to, String pipe) {
+        List<Tokenizer.Token> tokens = new ArrayList<>(line.tokens().subList(from, to));
+        Tokenizer.Token last = tokens.get(tokens.size() - 1);
+        if (to < line.tokens().size()) {
+            tokens.remove(last);
+            String text = last.text().substring(0, last.text().length() - 1);
+            if (!text.isEmpty()) {
+                tokens.add(new Tokenizer.Token(text, last.start(), last.end() - 1, last.quote()));
+            }
+        }
+        return new Tokenizer.Line(line.state(), tokens, null, -1, -1, pipe);
+    }
+
+    /** Without the {@code kvctl} and the prompt in front of what was copied. */
+    public static String[] own(String[] words) {
+        int before = Copied.before(words);
+        return before > 0 ? Arrays.copyOfRange(words, before, words.length) : words;
+    }
+
+    private static int runPiped(Shell shell, Runner commands, String[] words, String pipe) {
+        Console console = shell.console();
+        console.flush();
+        Process process;
+        try {
+            ProcessBuilder builder = new ProcessBuilder("sh", "-c", pipe);
+            if (console.mayFork()) {
+                builder.redirectOutput(ProcessBuilder.Redirect.INHERIT).redirectError(ProcessBuilder.Redirect.INHERIT);
+            } else {
+                builder.redirectErrorStream(true);
+            }
+            process = builder.start();
+        } catch (IOException e) {
+            return shell.errors().report(UserException.usage("Cannot run sh: " + e.getMessage() + ".", null));
+        }
+        Thread pump = console.mayFork() ? null : pump(process.getInputStream(), console);
+        Console.Target before =
+                console.redirect(new Console.Target(new Console.Pipe(process.getOutputStream()), false));
+        int code;
+        try {
+            code = commands.run(words);
+            console.flush();
+        } catch (Console.Closed e) {
+            code = 0; // The shell command has read what it wants.
+        } finally {
+            shell.outputClosed(false);
+            close(process.getOutputStream());
+            console.restore(before);
+        }
+        try {
+            process.waitFor();
+            if (pump != null) {
+                pump.join();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        boolean inScript = shell.position() != null; // On the prompt a grep that finds nothing is no failure.
+        int ended = code == 0 && inScript && !process.isAlive() ? process.exitValue() : 0;
+        if (ended != 0) {
+            shell.note(shell.position() + ": '" + pipe.strip() + "' ended with exit code " + ended + ".");
+        }
+        return code == 0 ? ended : code;
+    }
+
+    private static Thread pump(InputStream from, Console to) {
+        OutputStream target = to.target().stream();
+        Thread pump = new Thread(
+                () -> {
+                    try {
+                        from.transferTo(target);
+                    } catch (IOException e) {
+                        // One of the two ends is gone.
+                    }
+                },
+                "kvctl-pipe");
+        pump.setDaemon(true);
+        pump.start();
+        return pump;
+    }
+
+    private static void close(OutputStream stream) {
+        try {
+            stream.close();
+        } catch (IOException e) {
+            // It is gone already.
+        }
+    }
+}

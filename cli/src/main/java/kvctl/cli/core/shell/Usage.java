@@ -1,0 +1,155 @@
+package kvctl.cli.core.shell;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.TextWidth;
+import kvctl.cli.core.syntax.CommandTable;
+import picocli.CommandLine;
+import picocli.CommandLine.Help.Ansi;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.Model.UsageMessageSpec;
+
+/** How a command is used: what it does, examples, then the grammar. */
+public final class Usage {
+    private static final int WIDTH_LEAST = 60;
+    private static final int WIDTH_MOST = 100;
+    private static final int COMMAND_WIDTH = 14;
+
+    private Usage() {}
+
+    /** Prints the help of one command; for the root what there is at a glance. */
+    public static int show(Shell shell, CommandSpec about) {
+        try {
+            if (about == about.root()) {
+                Overview.show(shell);
+            } else {
+                print(shell, about);
+            }
+            return 0;
+        } catch (Console.Closed e) { // Picocli would print it, since no command has thrown it.
+            return shell.errors().report(e);
+        }
+    }
+
+    /** Prints all commands with what they do, and the global options. */
+    public static int showAll(Shell shell, CommandSpec root) {
+        print(shell, root);
+        return 0;
+    }
+
+    /** Prints the commands of a group with what they do. */
+    public static int showGroup(Shell shell, CommandSpec root, CommandTable.Group group) {
+        fit(shell, root);
+        Ansi ansi = shell.console().colorsOut() ? Ansi.ON : Ansi.OFF;
+        CommandLine.Help help = new CommandLine.Help(root, CommandLine.Help.defaultColorScheme(ansi));
+        shell.console().print(group(help, group));
+        shell.console().flush();
+        return 0;
+    }
+
+    private static void fit(Shell shell, CommandSpec about) {
+        int width = shell.console().outIsTty()
+                ? shell.console().columns()
+                : shell.console().width();
+        about.usageMessage().width(width == 0 ? WIDTH_MOST : Math.max(WIDTH_LEAST, Math.min(width, WIDTH_MOST)));
+    }
+
+    private static void print(Shell shell, CommandSpec about) {
+        arrange(about);
+        fit(shell, about);
+        Ansi ansi = shell.console().colorsOut() ? Ansi.ON : Ansi.OFF;
+        shell.console().print(about.commandLine().getUsageMessage(ansi));
+        shell.console().flush();
+    }
+
+    /** Puts the parts of the help into our order: examples first. */
+    public static void arrange(CommandSpec about) {
+        boolean isRoot = about == about.root();
+        UsageMessageSpec usage = about.usageMessage();
+        if (usage.description().length > 1) {
+            usage.description(String.join(" ", usage.description())); // Lines end where the terminal does.
+        }
+        usage.abbreviateSynopsis(true).synopsisHeading("Usage: ").footerHeading("Examples:%n");
+        usage.commandListHeading("%nCommands:%n");
+        List<String> sections = new ArrayList<>(List.of(
+                UsageMessageSpec.SECTION_KEY_HEADER,
+                "blank1",
+                UsageMessageSpec.SECTION_KEY_FOOTER_HEADING,
+                UsageMessageSpec.SECTION_KEY_FOOTER,
+                "blank2",
+                UsageMessageSpec.SECTION_KEY_SYNOPSIS_HEADING,
+                UsageMessageSpec.SECTION_KEY_SYNOPSIS,
+                UsageMessageSpec.SECTION_KEY_DESCRIPTION,
+                "blank3"));
+        sections.addAll(
+                isRoot
+                        ? List.of("groups", "options", UsageMessageSpec.SECTION_KEY_OPTION_LIST)
+                        : List.of(
+                                UsageMessageSpec.SECTION_KEY_PARAMETER_LIST,
+                                UsageMessageSpec.SECTION_KEY_OPTION_LIST,
+                                UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING,
+                                UsageMessageSpec.SECTION_KEY_COMMAND_LIST));
+        sections.add("more");
+        usage.sectionKeys(sections);
+        for (String blank : List.of("blank1", "blank2", "blank3")) {
+            usage.sectionMap().put(blank, help -> "\n");
+        }
+        usage.sectionMap().put("groups", Usage::groups);
+        usage.sectionMap().put("options", help -> "Options of all commands, and of scripts:\n");
+        usage.sectionMap().put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, help -> options(help, isRoot));
+        usage.sectionMap()
+                .put(
+                        "more",
+                        help -> isRoot
+                                ? "\n'kvctl help COMMAND' explains a command, 'kvctl help exit-codes' the exit codes.\n"
+                                : "\nGlobal options (-c, -o, --timeout, ...): kvctl help --all\n");
+    }
+
+    /** All commands, each group below its purpose. */
+    private static String groups(CommandLine.Help help) {
+        StringBuilder out = new StringBuilder();
+        CommandTable.groups().forEach(group -> out.append(group(help, group)).append('\n'));
+        return out.toString();
+    }
+
+    private static String group(CommandLine.Help help, CommandTable.Group group) {
+        StringBuilder out = new StringBuilder();
+        String name = group.name().substring(0, 1).toUpperCase(Locale.ROOT)
+                + group.name().substring(1);
+        out.append(name).append(": ").append(group.purpose()).append('\n');
+        for (String command : group.commands()) {
+            String left = "  "
+                    + help.colorScheme().commandText(command)
+                    + " ".repeat(Math.max(1, COMMAND_WIDTH - command.length()));
+            String header = String.join(
+                    " ",
+                    help.subcommands().get(command).commandSpec().usageMessage().header());
+            int room = help.commandSpec().usageMessage().width() - COMMAND_WIDTH - 2;
+            out.append(left).append(beside(header, room, COMMAND_WIDTH + 2)).append('\n');
+        }
+        return out.toString();
+    }
+
+    /** The text beside a column of that width, in lines as long as a terminal has room for. */
+    public static String wrapped(Shell shell, String text, int left) {
+        return shell.console().outIsTty() ? beside(text, shell.console().columns() - left, left) : text;
+    }
+
+    /** The last column stays empty: some terminals begin a line behind it. */
+    private static String beside(String text, int room, int left) {
+        return String.join("\n" + " ".repeat(left), TextWidth.wrapped(text, room - 1));
+    }
+
+    private static String options(CommandLine.Help help, boolean isRoot) {
+        List<OptionSpec> shown = help.commandSpec().options().stream()
+                .filter(option -> isRoot || !option.inherited())
+                .filter(option -> !option.hidden())
+                .toList();
+        CommandLine.Help.Layout layout = help.createDefaultLayout();
+        layout.addOptions(shown, help.parameterLabelRenderer());
+        return layout.toString();
+    }
+}

@@ -1,0 +1,125 @@
+package kvctl.cli.core.shell;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.Ink;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.syntax.Unseen;
+import kvctl.client.RequestId;
+import kvctl.client.Result;
+import kvctl.protocol.Ack;
+import kvctl.protocol.Limits;
+import kvctl.protocol.Op;
+import kvctl.protocol.Response;
+import kvctl.protocol.Txn;
+import kvctl.text.Bytes;
+
+/**
+ * A write to one key, whoever asks for it, and how it tells what it did.
+ *
+ * @param version see {@link kvctl.client.KvClient#writeAsync}
+ * @param value null for a delete
+ * @param id repeats the write of that id; null for a new request
+ * @param ack when it is acknowledged; null: as the cluster's topology says
+ * @param ttlMs of a put or cas, until the key ends; 0: it has no end
+ */
+public record Write(Op op, byte[] key, long version, byte[] value, RequestId id, Ack ack, long ttlMs) {
+    /** A write that gives the key no end. */
+    public Write(Op op, byte[] key, long version, byte[] value, RequestId id, Ack ack) {
+        this(op, key, version, value, id, ack, 0);
+    }
+
+    /**
+     * What {@code put KEY VALUE}, {@code append KEY VALUE} or {@code delete KEY} asks for: to parse that would take longer than
+     * the cluster does.
+     *
+     * @return null: the words are something else, or have something about them that only the command can tell
+     */
+    public static Write typed(Shell shell, String... words) {
+        Op op = words.length == 3 ? Op.PUT : Op.DELETE;
+        op = words.length == 3 && words[0].equals("append") ? Op.APPEND : op;
+        if (words.length < 2 || words.length > 3 || !words[0].equals(op.word())) {
+            return null;
+        }
+        byte[] key = Bytes.of(words[1]);
+        byte[] value = op == Op.DELETE ? null : Bytes.of(words[2]);
+        boolean isOdd = words[1].startsWith("-")
+                || Limits.keyProblem(key) != null
+                || Unseen.in(words[1]) != null
+                || op == Op.DELETE && Keys.oddity(key) != null
+                || value != null && (words[2].startsWith("-") || words[2].endsWith("\r"))
+                || value != null && Limits.valueProblem(value.length) != null;
+        return isOdd
+                ? null
+                : new Write(op, key, 0, value, null, shell.settings().ack());
+    }
+
+    /** The put or cas as a transaction, since only that can give a key an end. */
+    Txn txn() {
+        Txn.Write put = Txn.Write.put(key, value, ttlMs);
+        return op == Op.CAS ? Txn.when(Txn.Condition.version(key, version)).then(put) : Txn.of(put);
+    }
+
+    /** Sends it, waits, and tells the result. */
+    public int run(Shell shell) {
+        return report(shell, op.word(), shell.client().write(this));
+    }
+
+    public int report(Shell shell, String verb, Result result) {
+        return report(shell, verb, key, result);
+    }
+
+    /** Tells the result of a write to this key. */
+    public static int report(Shell shell, String verb, byte[] key, Result result) {
+        Format format = shell.settings().format();
+        if (format == Format.AUTO || format == Format.RAW) { // A write has no bytes to show.
+            ok(shell, what(result));
+            return 0;
+        }
+        List<Column> columns = new ArrayList<>(List.of(
+                Column.bytes("key"),
+                Column.flag("changed"),
+                Column.number("version"),
+                Column.number("shard"),
+                Column.text("group"),
+                Column.number("index")));
+        List<Object> cells = new ArrayList<>(Arrays.asList(
+                key,
+                result.done(),
+                result.done() && !result.mayBeLost() ? result.version() : null,
+                result.shardId(),
+                shell.connection().groupName(result.groupId()),
+                result.index()));
+        if (result.response() instanceof Response.Accepted accepted) {
+            columns.addAll(List.of(
+                    Column.text("ack"), Column.text("node"), Column.number("term"), Column.flag("may_be_lost")));
+            cells.addAll(List.of("leader", result.node(), accepted.term(), true));
+        }
+        try (Rows rows = shell.row(verb, columns.toArray(Column[]::new))) {
+            rows.row(cells.toArray());
+        }
+        return 0;
+    }
+
+    /** A write has nothing to say that a script needs, so where no format was asked for it speaks only on a terminal. */
+    public static void ok(Shell shell, String what) {
+        if (shell.console().outIsTty() && !shell.settings().quiet()) {
+            shell.console().line((shell.console().paint(Ink.GREEN, "ok") + "  " + what).stripTrailing());
+        }
+    }
+
+    private static String what(Result result) {
+        if (result.mayBeLost()) {
+            return "on the disk of " + result.node() + " alone (index " + result.index()
+                    + "): it is lost if another node takes over before it has a copy";
+        }
+        if (!result.done()) {
+            return result.version() == 0 ? "there was no such key" : "nothing to change";
+        }
+        return result.version() == 0 ? "" : "version " + result.version();
+    }
+}

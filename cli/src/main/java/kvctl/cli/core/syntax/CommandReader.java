@@ -1,0 +1,164 @@
+package kvctl.cli.core.syntax;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.StringReader;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+import kvctl.protocol.SizeText;
+
+/** Takes commands out of lines: each line is one, unless it goes on behind a backslash or in an open quote. */
+public final class CommandReader {
+    /** Enough for a value of the maximum size in which every byte is written as a six-character escape. */
+    private static final int MAX_COMMAND_BYTES = 25 << 20;
+
+    private static final int SEGMENT_CHARS = 64 << 10;
+
+    private final BufferedReader lines;
+    private final long maxCommandBytes;
+
+    /** The text of the current command: the full segments, then {@code tail}. One growing builder would need several times the memory. */
+    private final List<String> segments = new ArrayList<>();
+
+    private final StringBuilder tail = new StringBuilder();
+    private long commandBytes;
+    private boolean skipsLineFeed;
+    private int line;
+    private int at;
+
+    /**
+     * One command; a blank line and a comment are one without words.
+     *
+     * @param text with a line feed where it goes on in the next line
+     * @param line number of its first line, from 1
+     * @param start its place in a text whose lines end with one character, from 0
+     */
+    public record Command(String text, int line, int start, Tokenizer.Line parsed) {
+        /** More lines have to come. */
+        public boolean isOpen() {
+            return parsed.state() == Tokenizer.State.OPEN_QUOTE || parsed.state() == Tokenizer.State.CONTINUED;
+        }
+    }
+
+    /** A command exceeds the size limit. The reader cannot continue after it. */
+    public static final class TooLongException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        private final int line;
+
+        TooLongException(int line) {
+            super("The line is too long: the limit for one command is " + SizeText.of(MAX_COMMAND_BYTES) + ".");
+            this.line = line;
+        }
+
+        /** Returns the number of the command's first line, from 1. */
+        public int line() {
+            return line;
+        }
+    }
+
+    public CommandReader(BufferedReader lines) {
+        this(lines, MAX_COMMAND_BYTES);
+    }
+
+    private CommandReader(BufferedReader lines, long maxCommandBytes) {
+        this.lines = lines;
+        this.maxCommandBytes = maxCommandBytes;
+    }
+
+    /** The next command, which is open if the lines end in it; null if there is none. */
+    public Command next() throws IOException {
+        int first = line + 1;
+        commandBytes = 0;
+        Command command = null;
+        char openQuote = 0;
+        for (int c = read(); c >= 0; c = read()) {
+            if (command != null) {
+                segments.add(command.text());
+                command = null;
+            }
+            if (line++ >= first) {
+                append('\n', first);
+            }
+            for (; c >= 0 && c != '\n'; c = read()) {
+                openQuote = mayEndQuote(openQuote, c) ? 0 : openQuote;
+                append((char) c, first);
+            }
+            if (openQuote == 0) { // A long text is split again only where its quote may end.
+                command = parse(first);
+                if (!command.isOpen()) {
+                    break;
+                }
+                boolean isQuoted = command.parsed().state() == Tokenizer.State.OPEN_QUOTE;
+                openQuote = isQuoted ? command.text().charAt(command.parsed().problemAt()) : 0;
+            }
+        }
+        if (line < first) {
+            return null;
+        }
+        command = command == null ? parse(first) : command;
+        at += command.text().length() + 1;
+        return command;
+    }
+
+    /** Returns whether the character may end the open quote or hide its end. */
+    private static boolean mayEndQuote(char quote, int c) {
+        return c == quote || quote == '"' && c == '\\' || c >= '\u2018' && c <= '\u201f';
+    }
+
+    /** Reads one character, or -1 at the end. CR and CRLF are read as LF. */
+    private int read() throws IOException {
+        int c = lines.read();
+        if (skipsLineFeed && c == '\n') {
+            c = lines.read();
+        }
+        skipsLineFeed = c == '\r';
+        if (skipsLineFeed
+                && lines.ready()) { // Consumes the LF now, so that ready() tells whether another line has arrived.
+            lines.mark(1);
+            if (lines.read() != '\n') {
+                lines.reset();
+            }
+            skipsLineFeed = false;
+        }
+        return c == '\r' ? '\n' : c;
+    }
+
+    private void append(char c, int firstLine) throws TooLongException {
+        commandBytes += c < 0x80 ? 1 : c < 0x800 || Character.isSurrogate(c) ? 2 : 3;
+        if (commandBytes > maxCommandBytes) {
+            throw new TooLongException(firstLine);
+        }
+        tail.append(c);
+        if (tail.length() == SEGMENT_CHARS) {
+            endSegment();
+        }
+    }
+
+    private void endSegment() {
+        segments.add(tail.toString());
+        tail.setLength(0);
+    }
+
+    private Command parse(int firstLine) {
+        endSegment();
+        String text = String.join("", segments);
+        segments.clear();
+        return new Command(text, firstLine, at, Tokenizer.split(text));
+    }
+
+    /** All commands of a text, at least one; behind its last line feed there is an empty one. */
+    public static List<Command> all(String text) {
+        CommandReader reader = new CommandReader(new BufferedReader(new StringReader(text + "\n")), Long.MAX_VALUE);
+        List<Command> all = new ArrayList<>();
+        try {
+            for (Command each = reader.next(); each != null; each = reader.next()) {
+                all.add(each);
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e); // Text in memory can be read.
+        }
+        return all;
+    }
+}

@@ -1,5 +1,0 @@
-/**
- * Commands about keys and their values: {@code get put append delete cas scan keys}, and {@code client}, which says
- * from where.
- */
-package kvctl.cli.data;

@@ -1,8 +1,0 @@
-package kvctl.cli.lab;
-
-/** A case turned out not to be possible here, or was interrupted. The message says why. */
-public final class Skipped extends RuntimeException {
-    public Skipped(String reason) {
-        super(reason);
-    }
-}

@@ -1,5 +1,0 @@
-/**
- * Lessons on the running cluster. {@link kvctl.cli.lesson.Classroom} gives one to an {@link kvctl.cli.lesson.Audience}, in the
- * terminal or on the page. The lessons stand in {@code lessons.txt} in the resources of this package.
- */
-package kvctl.cli.lesson;

@@ -1,5 +1,0 @@
-/**
- * Options that several commands have, and what their words mean: {@code NodeSelector} finds the nodes behind {@code leader-of:city},
- * {@code Places} those that a command asks.
- */
-package kvctl.cli.options;

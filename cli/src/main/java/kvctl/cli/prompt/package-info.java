@@ -1,2 +1,0 @@
-/** The prompt on a terminal ({@code repl}): completion, colours, notices, and the commands behind a backslash. */
-package kvctl.cli.prompt;

@@ -1,2 +1,0 @@
-/** Scripts, and the commands that are made for them: {@code expect expect-error wait sleep echo}. */
-package kvctl.cli.script;

@@ -1,2 +1,0 @@
-/** Topologies as files for those who run clusters elsewhere: Docker Compose, Kubernetes, systemd. */
-package kvctl.cli.topology;

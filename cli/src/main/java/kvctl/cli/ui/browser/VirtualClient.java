@@ -1,0 +1,155 @@
+package kvctl.cli.ui.browser;
+
+import static kvctl.cli.ui.browser.VirtualGroup.GROUP;
+
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.function.Function;
+import kvctl.cli.ui.lesson.LessonCluster.Ran;
+import kvctl.node.kv.command.CommandText;
+import kvctl.node.kv.command.WriteCommand;
+import kvctl.protocol.Op;
+import kvctl.protocol.Request;
+import kvctl.raft.Entry;
+import kvctl.raft.Waiter;
+import kvctl.sim.SimNode;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+
+/**
+ * Reads and writes the keys of a {@link VirtualGroup}. An entry holds a number, by which the simulator's checks know it, and a
+ * node's own {@link WriteCommand}. There are no sessions, so a write whose outcome is unknown is not sent again.
+ */
+final class VirtualClient {
+    static final Ran DONE = new Ran(0, "", null);
+
+    private static final Request.Tag TAG = new Request.Tag(1, 1, 1, 1);
+
+    private final VirtualGroup group;
+    private long writes;
+
+    /** A command that takes time. */
+    interface Pending {
+        /** Goes on with it, once a tick. @return null while it has not ended */
+        Ran poll();
+    }
+
+    VirtualClient(VirtualGroup group) {
+        this.group = group;
+    }
+
+    static Ran failed(ExitCode code, String message) {
+        return new Ran(code.code(), "", new UserException(code, message, null));
+    }
+
+    static String text(Entry entry) {
+        return entry.kind() == Entry.Kind.COMMAND ? CommandText.of(write(entry)) : "no-op";
+    }
+
+    private static Request.Write write(Entry entry) {
+        return WriteCommand.decode(Arrays.copyOfRange(entry.command(), Long.BYTES, entry.command().length))
+                .write();
+    }
+
+    /** @param byLeader it is acknowledged when the leader alone has it */
+    Pending write(Op op, String key, String value, boolean byLeader, long limitMs) {
+        byte[] write = WriteCommand.encode(Request.Write.of(op, TAG, Bytes.of(key), 0, Bytes.of(value)), 0);
+        byte[] command = ByteBuffer.allocate(Long.BYTES + write.length)
+                .putLong(++writes)
+                .put(write)
+                .array();
+        return new Call(op.word() + " '" + key + "'", 0, limitMs, node -> DONE) {
+            @Override
+            void send(SimNode node, Waiter waiter) {
+                isExposed = true;
+                node.execute(turn -> {
+                    if (byLeader) {
+                        turn.accept(GROUP, command, waiter);
+                    } else {
+                        turn.propose(GROUP, command, waiter);
+                    }
+                });
+            }
+        };
+    }
+
+    /** A linearizable read. @param fromId of the node that answers; 0: the leader */
+    Pending get(String key, int fromId, long limitMs) {
+        return new Call("get '" + key + "'", fromId, limitMs, node -> value(node, key)) {
+            @Override
+            void send(SimNode node, Waiter waiter) {
+                node.execute(turn -> turn.readHere(GROUP, waiter));
+            }
+        };
+    }
+
+    /** The value of a key in what a node has applied. */
+    Ran value(SimNode node, String key) {
+        if (!node.runs()) {
+            return failed(ExitCode.UNREACHABLE, "n" + node.nodeId() + " does not respond.");
+        }
+        String value = null;
+        long applied = node.status(GROUP).lastApplied();
+        for (Entry entry : node.replicas().lastEntries(GROUP, Integer.MAX_VALUE)) {
+            Request.Write write = entry.kind() == Entry.Kind.COMMAND && entry.index() <= applied ? write(entry) : null;
+            if (write != null && Arrays.equals(write.key(), Bytes.of(key))) {
+                String before = write.op() == Op.APPEND && value != null ? value : "";
+                value = write.op() == Op.DELETE ? null : before + Bytes.text(write.value());
+            }
+        }
+        return value == null ? failed(ExitCode.NOT_FOUND, "Key '" + key + "' not found.") : new Ran(0, value, null);
+    }
+
+    /** One request: it goes to each new leader until it is answered, or may have taken effect. */
+    private abstract class Call implements Pending {
+        private final String what;
+        private final int fromId;
+        private final long untilMs;
+        private final Function<SimNode, Ran> answer;
+        private int askedId;
+        private Ran ended;
+
+        /** A write is in a log, or on its way there. */
+        boolean isExposed;
+
+        Call(String what, int fromId, long limitMs, Function<SimNode, Ran> answer) {
+            this.what = what;
+            this.fromId = fromId;
+            this.untilMs = group.nowMs() + limitMs;
+            this.answer = answer;
+        }
+
+        abstract void send(SimNode node, Waiter waiter);
+
+        @Override
+        public Ran poll() {
+            if (ended == null && group.nowMs() >= untilMs) {
+                ended = isExposed
+                        ? failed(ExitCode.UNKNOWN_OUTCOME, what + " got no answer; it may still be applied.")
+                        : failed(ExitCode.NO_QUORUM, what + " found no leader with a majority.");
+            }
+            int nodeId = fromId == 0 ? group.cluster().leader() : fromId;
+            if (ended == null && !isExposed && nodeId != 0 && nodeId != askedId) {
+                ask(group.cluster().node(nodeId));
+            }
+            return ended;
+        }
+
+        private void ask(SimNode node) {
+            askedId = node.nodeId();
+            send(node, new Waiter() {
+                @Override
+                public void done(long index, Object reply) {
+                    ended = ended == null ? answer.apply(node) : ended;
+                }
+
+                @Override
+                public void failed(Failure why) {
+                    isExposed &= !why.definite();
+                    askedId = 0;
+                }
+            });
+        }
+    }
+}

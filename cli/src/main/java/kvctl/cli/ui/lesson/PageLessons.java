@@ -1,0 +1,97 @@
+package kvctl.cli.ui.lesson;
+
+import java.util.List;
+import java.util.function.BiConsumer;
+import java.util.function.Supplier;
+import kvctl.cli.core.output.Json;
+import kvctl.text.UserException;
+
+/** Begins and ends the lessons of the page. One runs at a time, in a thread of its own. */
+public final class PageLessons {
+    private final List<Lesson> lessons;
+    private final Supplier<LessonCluster> clusters;
+    private final BiConsumer<String, String> page;
+    private volatile Running running;
+
+    private record Running(PageAudience audience, LessonCluster cluster, Thread thread) {}
+
+    /**
+     * @param clusters opens the cluster for one lesson
+     * @param page gets the kind of an event, and its JSON
+     */
+    public PageLessons(List<Lesson> lessons, Supplier<LessonCluster> clusters, BiConsumer<String, String> page) {
+        this.lessons = lessons;
+        this.clusters = clusters;
+        this.page = page;
+        Json all = new Json().open('[');
+        for (Lesson lesson : lessons) {
+            all.open('{').name("name").text(lesson.name());
+            all.name("title").text(lesson.title()).close('}');
+        }
+        page.accept("lessons", all.close(']').toString());
+    }
+
+    /** Obeys {@code begin NAME}, {@code end}, or {@code TURN WORD} as {@link PageAudience#reply} takes it; any thread. */
+    public String obey(String line) {
+        String[] words = line.split(" ", 2);
+        Running now = running;
+        try {
+            if (words[0].equals("end")) {
+                end();
+            } else if (words[0].equals("begin") && words.length == 2) {
+                begin(Lesson.named(lessons, words[1]));
+            } else if (words[0].matches("[0-9]{1,6}") && words.length == 2 && now != null) {
+                now.audience().reply(Integer.parseInt(words[0]), words[1]);
+            }
+            return "{\"code\":0}";
+        } catch (UserException e) {
+            Json json = new Json().open('{').name("code").number(e.code().code());
+            return json.name("err").text(e.getMessage()).close('}').toString();
+        }
+    }
+
+    private synchronized void begin(Lesson lesson) {
+        stop();
+        PageAudience audience = new PageAudience(lesson, slide -> page.accept("lesson", slide));
+        LessonCluster cluster = clusters.get();
+        Thread thread = new Thread(() -> give(lesson, audience, cluster), "kvctl-lesson");
+        thread.setDaemon(true);
+        running = new Running(audience, cluster, thread);
+        thread.start();
+    }
+
+    private static void give(Lesson lesson, PageAudience audience, LessonCluster cluster) {
+        try (cluster) {
+            String score = new Classroom(cluster, lesson, audience, audience::isStopped).give();
+            if (!audience.isStopped()) {
+                audience.end("done", "The lesson is over" + (score == null ? "." : ": " + score));
+            }
+        } catch (RuntimeException e) {
+            if (!audience.isStopped()) {
+                audience.end("failed", e.getMessage() == null ? e.toString() : e.getMessage());
+            }
+        }
+    }
+
+    /** Returns when the cluster is set right. */
+    public synchronized void end() {
+        stop();
+        page.accept("lesson", "null");
+    }
+
+    private void stop() {
+        if (running == null) {
+            return;
+        }
+        running.audience().stop();
+        running.cluster().cancel();
+        try {
+            if (running.thread().isAlive()) {
+                running.thread().join(); // Each of its commands has a time limit.
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        running = null;
+    }
+}

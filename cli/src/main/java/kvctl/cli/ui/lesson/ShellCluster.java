@@ -1,0 +1,188 @@
+package kvctl.cli.ui.lesson;
+
+import java.io.ByteArrayOutputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
+import kvctl.cli.core.monitor.EntryTexts;
+import kvctl.cli.core.monitor.Moment;
+import kvctl.cli.core.monitor.NodeLook;
+import kvctl.cli.core.options.Places;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Position;
+import kvctl.cli.core.shell.Runner;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.client.KvException;
+import kvctl.client.Replicas;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.FaultStatus;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jline.utils.Signals;
+
+/** Real nodes in a lesson, by the commands of a shell. */
+public final class ShellCluster implements LessonCluster {
+    private static final long STEP_MS = 100;
+
+    private final Shell shell;
+    private final Runner commands;
+    private boolean isTidying;
+
+    /** @param commands run in that shell, which is closed with this */
+    public ShellCluster(Shell shell, Runner commands) {
+        this.shell = shell;
+        this.commands = commands;
+        shell.apply(shell.settings()
+                .withTimeout(Math.max(PATIENCE_MS, shell.settings().requestMs())));
+    }
+
+    @Override
+    public Ran run(String command, Manner manner) {
+        if (manner == Manner.QUIET) {
+            shell.errors().mute(true);
+            try {
+                return into(shell, commands, command);
+            } finally {
+                shell.errors().mute(false);
+            }
+        }
+        boolean hearsSignals = !shell.isRepl() && shell.console().isProcess(); // The prompt cancels by itself.
+        Object before = hearsSignals ? Signals.register("INT", shell::cancel) : null;
+        try (Shell other = manner == Manner.BY_OTHER ? new Shell(shell.console(), shell.settings()) : null) {
+            Ran ran = other == null ? into(shell, commands, command) : into(other, commands.on(other), command);
+            if (ran.code() == ExitCode.INTERRUPTED.code()) {
+                shell.cancel(); // Some commands listen to the signal themselves.
+            }
+            return ran;
+        } finally {
+            if (before != null) {
+                Signals.unregister("INT", before);
+            }
+        }
+    }
+
+    private static Ran into(Shell shell, Runner runner, String command) {
+        Console console = shell.console();
+        ByteArrayOutputStream printed = new ByteArrayOutputStream();
+        Console.Target before = console.redirect(new Console.Target(printed, console.outIsTty()));
+        Position line = shell.position();
+        shell.at(null); // Errors that a lesson shows are not those of its script.
+        try {
+            List<String> words = new ArrayList<>(List.of("-q"));
+            words.addAll(List.of(Tokenizer.split(command).words()));
+            shell.errors().takeLast();
+            int code = runner.runInside(words.toArray(String[]::new));
+            console.flush();
+            return new Ran(
+                    code,
+                    printed.toString(StandardCharsets.UTF_8).stripTrailing(),
+                    shell.errors().takeLast());
+        } finally {
+            shell.at(line);
+            console.restore(before);
+        }
+    }
+
+    @Override
+    public ShardMap map() {
+        try {
+            return shell.connection().newestMap();
+        } catch (KvException e) {
+            return null;
+        }
+    }
+
+    @Override
+    public Moment look() {
+        Connection connection = shell.connection();
+        ShardMap map = connection.newestMap();
+        Map<Integer, Moment.Seen> seen = new HashMap<>();
+        NodeLook.all(connection, map, id -> map.isOfPrograms() ? 0 : Long.MAX_VALUE, ClusterView.NODE_MS)
+                .forEach((place, look) -> {
+                    int id = place.nodeId();
+                    seen.put(
+                            id,
+                            look.sight() == null
+                                    ? new Moment.Seen("down", null, List.of())
+                                    : new Moment.Seen(
+                                            "up",
+                                            look.sight(),
+                                            List.of(),
+                                            List.of(),
+                                            connection.ask(client -> EntryTexts.ask(client, id, Claim.ENTRIES))));
+                });
+        return new Moment(connection.target().name(), map, seen, List.of());
+    }
+
+    @Override
+    public List<FaultStatus> faults() {
+        return map() == null ? List.of() : new Places(shell).faults().inForce();
+    }
+
+    @Override
+    public String unhealthy() {
+        try {
+            return shell.connection().view(null).unhealthy();
+        } catch (KvException e) {
+            return e.getMessage().replaceFirst("\\.$", "");
+        }
+    }
+
+    @Override
+    public boolean await(BooleanSupplier isSo) {
+        return shell.poll(shell.settings().requestMs(), STEP_MS, isSo::getAsBoolean);
+    }
+
+    @Override
+    public synchronized void cancel() {
+        if (!isTidying) {
+            shell.cancel();
+        }
+    }
+
+    private synchronized void tidying(boolean is) {
+        isTidying = is;
+    }
+
+    @Override
+    public void requireRelease(List<Integer> nodeIds) {
+        try {
+            NodeLook.ofEach(
+                    shell.connection(), nodeIds, (client, id) -> Replicas.entryTexts(client, id, 1, PATIENCE_MS));
+        } catch (KvException e) {
+            throw e.code() == KvException.Code.CONFLICT
+                    ? new UserException(ExitCode.CONFLICT, e.getMessage(), "kvctl cluster restart", e)
+                    : e;
+        }
+    }
+
+    @Override
+    public void tidy(Runnable steps) {
+        tidying(true);
+        boolean isCancelled = shell.isCancelled();
+        shell.uncancel();
+        try {
+            if (!shell.connection().target().isDown()) {
+                steps.run();
+            }
+        } catch (KvException | UserException | Shell.Cancelled e) {
+            // The next lesson sets right what is left, and the reason why this one ended matters more.
+        } finally {
+            tidying(false);
+            if (isCancelled) {
+                shell.cancel();
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        shell.close();
+    }
+}

@@ -1,0 +1,272 @@
+package kvctl.cli.ui.timeline;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import kvctl.cli.core.monitor.NodeLook;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CommandTable;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
+import kvctl.client.Result;
+import kvctl.client.Ways;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Shards;
+import kvctl.protocol.Way;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+@Command(
+        name = "explain",
+        header = "Run a put, append, get or join, and show each step with its time.",
+        description =
+                "%nShows the key's shard, group and leader, the entry in the log, and how long each step took. The steps add up to "
+                        + "the time that this command waited for the answer. If a write gets no answer, it shows which nodes have the "
+                        + "entry. For a join, it shows which shards move.",
+        footer = {
+            "  Write a value, and see where the time goes:",
+            "    kvctl explain put city delhi",
+            "  Read it:",
+            "    kvctl explain get city",
+            "  Add a group, and see which shards move there:",
+            "    kvctl explain join g3 n1 n2 n3"
+        })
+public final class ExplainCommand {
+    /** The answer waits for a majority only; the others mostly follow at once. */
+    private static final long COPIES_MS = 400;
+
+    private static final long LOOK_MS = 20;
+
+    /** For what only that node can tell. */
+    private static final long LATE_MS = 5_000;
+
+    private static final long WARM_MS = 100;
+
+    private final Shell shell;
+    private String verb;
+    private String keyWord;
+
+    /** Null: there is none to write. */
+    private String valueWord;
+
+    public ExplainCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Command(header = "Write a value, and show each step with its time.")
+    final class Write implements Callable<Integer> {
+        private final CommandTable.Row row;
+
+        @Parameters(index = "0", paramLabel = "KEY", description = "The key, 1 to 1024 bytes.")
+        private String key;
+
+        @Parameters(index = "1", paramLabel = "VALUE", description = "The value, or the text to add.")
+        private String value;
+
+        Write(CommandTable.Row row) {
+            this.row = row;
+        }
+
+        @Spec
+        void describe(CommandSpec spec) {
+            spec.usageMessage().footer("  See where the time goes:", "    kvctl " + row.name() + " city Delhi");
+        }
+
+        @Override
+        public Integer call() {
+            if (value.equals("-")) {
+                throw UserException.usage("'explain' does not read standard input.", "kvctl " + row.word() + " does");
+            }
+            return explain(row.word(), key, value);
+        }
+    }
+
+    @Command(
+            header = "Read a key, and show each step with its time.",
+            footer = {"  See where the time goes:", "    kvctl explain get city"})
+    final class Read implements Callable<Integer> {
+        @Parameters(paramLabel = "KEY", description = "The key, 1 to 1024 bytes.")
+        private String key;
+
+        @Override
+        public Integer call() {
+            return explain("get", key, null);
+        }
+    }
+
+    private int explain(String does, String keyTyped, String valueTyped) {
+        verb = does;
+        keyWord = keyTyped;
+        valueWord = valueTyped;
+        shell.refuseRaw("explain");
+        byte[] key = Keys.of(keyWord);
+        byte[] value = valueWord == null ? null : Bytes.of(valueWord);
+        ShardMap map = shell.connection().freshMap();
+        ShardMap.Group group = map.group(map.shardGroups()[Shards.of(key, map.shardGroups().length)]);
+        int followers = tellers(map, group) - 1;
+
+        long wayId = ThreadLocalRandom.current().nextLong() | 1;
+        AtomicLong endNs = new AtomicLong();
+        Connection connection = shell.client();
+        warm(connection, key);
+        long startNs = System.nanoTime();
+        CompletableFuture<Result> answer =
+                connection.ask(client -> CompletableFuture.completedFuture(Ways.send(client, wayId, verb, key, value)
+                        .whenComplete((result, error) -> endNs.set(System.nanoTime()))));
+        Result result;
+        try {
+            result = value == null ? connection.await(answer) : connection.answer(verb, key, answer);
+        } catch (KvException e) {
+            throw unfinished(e, wayId, map, group);
+        }
+        Way way = way(result.nodeId(), wayId, followers);
+        show(key, map, result, way, WayDrawing.spans(way, result.nodeId(), (endNs.get() - startNs) / 1_000));
+        if (value == null && !result.done()) {
+            throw connection.notFound(key, result);
+        }
+        return 0;
+    }
+
+    /** Reads once, so that what is measured is the request and not how Java loads what that takes. */
+    private static void warm(Connection connection, byte[] key) {
+        connection.ask(client -> Ways.send(client, 0, "get", key, null)
+                .handle((result, error) -> true)
+                .completeOnTimeout(true, WARM_MS, TimeUnit.MILLISECONDS));
+    }
+
+    /**
+     * How many of the group's nodes tell of ways. One that is too old would end the connection and so leave open what became
+     * of a write: nothing is sent then. Afterwards there are connections, whose making is not to be in what is measured.
+     */
+    private int tellers(ShardMap map, ShardMap.Group group) {
+        List<Integer> ids = group.nodeIds();
+        List<KvException> problems = NodeLook.ofEach(
+                shell.connection(),
+                ids,
+                (client, id) -> Ways.of(client, id, 0, NodeLook.QUICK_MS)
+                        .handle((way, error) -> error == null ? null : KvClient.failure(error)));
+        int tellers = 0;
+        for (int i = 0; i < ids.size(); i++) {
+            int id = ids.get(i);
+            KvException problem = problems.get(i);
+            tellers += problem == null ? 1 : 0;
+            if (problem != null
+                    && problem.code() != KvException.Code.TIMED_OUT
+                    && shell.connection()
+                            .ask(client -> NodeLook.askOlder(client, id, NodeLook.QUICK_MS))
+                            .older()) {
+                String message = map.nodeName(id) + " runs an older release, which can't explain a request.";
+                throw new UserException(ExitCode.CONFLICT, message, "without the explanation: kvctl " + verb);
+            }
+        }
+        return tellers;
+    }
+
+    private Way way(int nodeId, long wayId, int followers) {
+        return shell.poll(
+                COPIES_MS,
+                LOOK_MS,
+                () -> NodeLook.ofEach(
+                                shell.connection(),
+                                List.of(nodeId),
+                                (client, id) -> Ways.of(client, id, wayId, NodeLook.QUICK_MS)
+                                        .exceptionally(gone -> Way.UNKNOWN))
+                        .get(0),
+                way -> way.index() == 0
+                        || way.steps().stream()
+                                        .filter(step -> step.kind().equals("has"))
+                                        .count()
+                                >= followers);
+    }
+
+    private void show(byte[] key, ShardMap map, Result result, Way way, List<WayDrawing.Span> spans) {
+        String group = shell.connection().groupName(result.groupId());
+        if (shell.writesTable()) {
+            String end = way.index() != 0
+                    ? "entry " + way.index() + " of term " + way.term()
+                    : result.value() == null ? "nothing" : Keys.name(result.value());
+            String leader = (result.relaxed() == null ? "leader " : "") + result.node();
+            draw(key, List.of("shard " + result.shardId(), group, leader, end), map, spans);
+            if (result.attempts() > 1) {
+                shell.note("The request was sent " + result.attempts() + " times; '" + WayDrawing.TRAVEL
+                        + "' has the time of all attempts.");
+            }
+            Consistency.tell(shell, result);
+            return;
+        }
+        try (Rows rows = shell.rows(
+                "explain",
+                Column.number("shard"),
+                Column.text("group"),
+                Column.number("index"),
+                Column.number("term"),
+                Column.text("step"),
+                Column.text("node"),
+                Column.ms("took_ms", "TOOK"),
+                Column.ms("later_ms", "LATER"))) {
+            for (WayDrawing.Span span : spans) {
+                rows.row(
+                        result.shardId(),
+                        group,
+                        way.index() == 0 ? null : way.index(),
+                        way.index() == 0 ? null : way.term(),
+                        span.kind(),
+                        map.nodeName(span.nodeId()),
+                        span.late() ? null : span.ms(),
+                        span.late() ? span.ms() : null);
+            }
+            if (valueWord == null) {
+                rows.after("value", result.value());
+            }
+        }
+    }
+
+    private void draw(byte[] key, List<String> places, ShardMap map, List<WayDrawing.Span> spans) {
+        shell.console().line(Keys.name(key) + " -> " + String.join(" -> ", places));
+        new WayDrawing(shell.console(), map)
+                .draw(spans, valueWord != null)
+                .forEach(line -> shell.console().line(line));
+        shell.console().flush();
+    }
+
+    /** The error, with where the entry stands if a node has made one. */
+    private RuntimeException unfinished(KvException error, long wayId, ShardMap map, ShardMap.Group group) {
+        List<Way> ways = NodeLook.ofEach(
+                shell.connection(),
+                group.nodeIds(),
+                (client, id) -> Ways.of(client, id, wayId, LATE_MS).exceptionally(gone -> Way.UNKNOWN));
+        int newest = 0;
+        for (int i = 1; i < ways.size(); i++) {
+            newest = ways.get(i).term() > ways.get(newest).term() ? i : newest;
+        }
+        Way way = ways.get(newest);
+        if (way.index() == 0) {
+            return error;
+        }
+        if (shell.writesTable()) {
+            int nodeId = group.nodeIds().get(newest);
+            String entry = "entry " + way.index() + " of term " + way.term();
+            List<WayDrawing.Span> spans = WayDrawing.spans(way, nodeId, -1);
+            draw(Keys.of(keyWord), List.of(group.name(), map.nodeName(nodeId), entry), map, spans);
+        }
+        String stands =
+                OpenEntry.text(group, way, NodeLook.all(shell.connection(), map, id -> Long.MAX_VALUE, LATE_MS));
+        String hint = error.hint()
+                .map(text -> text.replaceFirst("^repeat with", "repeat by '" + verb + "' with"))
+                .orElse(null);
+        return new UserException(ExitCode.of(error.code().exitCode()), error.getMessage() + " " + stands, hint, error);
+    }
+}

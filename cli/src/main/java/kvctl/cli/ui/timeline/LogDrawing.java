@@ -1,0 +1,187 @@
+package kvctl.cli.ui.timeline;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import kvctl.cli.core.monitor.EntryTexts;
+import kvctl.cli.core.monitor.GroupLogs;
+import kvctl.cli.core.monitor.NodeLook;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Ink;
+import kvctl.cli.core.output.TextWidth;
+import kvctl.protocol.Majority;
+import kvctl.protocol.NodeSight.Replica;
+import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
+
+/** The logs of one group for a terminal: a row for each node, a cell for each entry. */
+final class LogDrawing {
+    private static final int ROLE_WIDTH = 26;
+    private static final int CONTENTS = 5;
+
+    private final Console console;
+    private final ShardMap map;
+    private final ShardMap.Group group;
+    private final Integer count;
+    private final EntryTexts texts;
+
+    /** The marks that were used, with what they mean. */
+    private final Map<String, String> legend = new LinkedHashMap<>();
+
+    /** @param count of entries; null: what fits */
+    LogDrawing(Console console, ShardMap map, ShardMap.Group group, Integer count, EntryTexts texts) {
+        this.console = console;
+        this.map = map;
+        this.group = group;
+        this.count = count;
+        this.texts = texts;
+    }
+
+    /** The lines of the drawing. @param wanted names of the nodes that are drawn */
+    List<String> draw(Map<ShardMap.Node, NodeLook> looks, List<String> wanted) {
+        List<String> lines = new ArrayList<>();
+        GroupLogs logs = LogCommand.logs(group, looks);
+        long last = 0;
+        int names = 0;
+        for (Map.Entry<ShardMap.Node, NodeLook> each : looks.entrySet()) {
+            Replica replica = each.getValue().replica(group.groupId());
+            if (replica != null && isDrawn(each.getKey(), wanted) && !tellsNoEntries(replica)) {
+                last = Math.max(last, replica.lastIndex());
+            }
+            names = Math.max(names, each.getKey().name().length());
+        }
+        int width = Math.max(3, Long.toString(last).length()) + 2;
+        int columns = console.columns();
+        int room = Math.max(1, (columns - names - ROLE_WIDTH) / width);
+        long first = Math.max(1, last - (count == null ? room : count) + 1);
+
+        if (isUntold(looks)) {
+            return List.of(
+                    console.paint(Ink.BOLD, group.name()) + ": the program tells no roles and no logs",
+                    console.paint(Ink.DIM, "kvctl timeline --messages shows what its nodes send"));
+        }
+        lines.add(console.paint(Ink.BOLD, group.name()) + ": " + headline(logs));
+        StringBuilder head = new StringBuilder(" ".repeat(names));
+        for (long index = first; index <= last; index++) {
+            head.append(right(Long.toString(index), width));
+        }
+        if (last > 0) {
+            lines.add(console.paint(Ink.DIM, head.toString()));
+        }
+        for (Map.Entry<ShardMap.Node, NodeLook> each : looks.entrySet()) {
+            if (isDrawn(each.getKey(), wanted)) {
+                String name = each.getKey().name();
+                String row = row(each.getValue(), logs, first, last, width);
+                lines.add(name + " ".repeat(names - name.length()) + row);
+            }
+        }
+        lines.addAll(contents(looks, wanted, first, last));
+        List<String> meanings = new ArrayList<>(List.of("each entry is shown by its term"));
+        meanings.addAll(legend.values());
+        lines.add(console.paint(Ink.DIM, String.join("; ", meanings)));
+        return lines;
+    }
+
+    /** The last entries that are drawn, each once: in a cell there is no room for what it holds. */
+    private List<String> contents(Map<ShardMap.Node, NodeLook> looks, List<String> wanted, long first, long last) {
+        List<String> lines = new ArrayList<>();
+        for (long index = Math.max(first, last - CONTENTS + 1); index <= last; index++) {
+            Map<Long, String> byTerm = new TreeMap<>();
+            for (Map.Entry<ShardMap.Node, NodeLook> each : looks.entrySet()) {
+                Replica replica = each.getValue().replica(group.groupId());
+                String text = replica == null || !isDrawn(each.getKey(), wanted) ? null : texts.of(replica, index);
+                if (text != null) {
+                    byTerm.put(replica.termAt(index), text + " (term " + replica.termAt(index) + ")");
+                }
+            }
+            if (!byTerm.isEmpty()) {
+                String line = "entry " + index + ": " + String.join(", or ", byTerm.values());
+                lines.add(TextWidth.cut(line, console.columns() - 1));
+            }
+        }
+        return lines;
+    }
+
+    private boolean isUntold(Map<ShardMap.Node, NodeLook> looks) {
+        return Majority.areUntold(looks.values().stream()
+                .map(look -> look.replica(group.groupId()))
+                .filter(Objects::nonNull)
+                .toList());
+    }
+
+    /** The log of a program is empty, or it keeps that to itself. */
+    private boolean tellsNoEntries(Replica replica) {
+        return map.isOfPrograms() && replica.stretches().isEmpty();
+    }
+
+    private boolean isDrawn(ShardMap.Node place, List<String> wanted) {
+        return group.nodeIds().contains(place.nodeId()) && wanted.contains(place.name());
+    }
+
+    private String headline(GroupLogs logs) {
+        String committed = "committed up to " + logs.committed();
+        if (logs.surest() == null) {
+            return "no replica responds";
+        }
+        if (logs.leader() == null) {
+            return "no leader, " + committed;
+        }
+        String leader = map.nodeName(logs.leader().leaderId());
+        return leader + " leads in term " + logs.leader().term() + ", " + committed;
+    }
+
+    private String row(NodeLook look, GroupLogs logs, long first, long last, int width) {
+        Replica replica = look.replica(group.groupId());
+        if (replica == null) {
+            String why = look.sight() != null ? "has no replica yet" : look.isSilent() ? "does not respond" : "is down";
+            return "  " + console.paint(Ink.RED, why);
+        }
+        if (look.older()) {
+            return "  " + replica.role() + ", ends at entry " + replica.lastIndex() + " (an older release: no details)";
+        }
+        String state = replica.role()
+                + (logs.leader() != null && replica.term() < logs.leader().term() ? ", term " + replica.term() : "");
+        if (tellsNoEntries(replica)) {
+            return replica.is(Role.UNTOLD) ? "  tells no role and no log" : "  " + state + ", tells no entries";
+        }
+        if (replica.lastIndex() < first) {
+            return "  " + state + ", ends at entry " + replica.lastIndex();
+        }
+        long committed = logs.committed(replica);
+        long lostFrom = logs.lostFrom(replica);
+        StringBuilder row = new StringBuilder(" "); // So that terms end where the indexes do, and marks stand behind.
+        for (long index = first; index <= last; index++) {
+            String cell = "";
+            Ink ink = Ink.PLAIN;
+            if (index < replica.firstIndex()) {
+                cell = mark("", "=", "= in the snapshot");
+                ink = Ink.DIM;
+            } else if (index <= replica.lastIndex()) {
+                String term = Long.toString(replica.termAt(index));
+                if (lostFrom != 0 && index >= lostFrom) {
+                    cell = mark(term, "x", "x will be overwritten");
+                    ink = Ink.RED;
+                } else if (index > committed) {
+                    cell = mark(term, "?", "? not committed");
+                    ink = Ink.YELLOW;
+                } else {
+                    cell = term + " ";
+                }
+            }
+            row.append(" ".repeat(Math.max(0, width - cell.length()))).append(console.paint(ink, cell));
+        }
+        return row + "  " + state;
+    }
+
+    private String mark(String term, String mark, String meaning) {
+        legend.putIfAbsent(mark, meaning);
+        return term + mark;
+    }
+
+    private static String right(String text, int width) {
+        return " ".repeat(Math.max(1, width - text.length())) + text;
+    }
+}

@@ -1,0 +1,53 @@
+package kvctl.cli.ui.timeline;
+
+import java.util.List;
+import java.util.Set;
+import kvctl.cli.core.monitor.MessageFilter;
+import kvctl.text.UserException;
+import picocli.CommandLine.Option;
+
+/** The options of {@code timeline} that are about the messages of programs. */
+final class MessageOptions {
+    @Option(names = "--messages", description = "Show the messages of a cluster of programs, as a sequence diagram.")
+    boolean isWanted;
+
+    @Option(
+            names = "--node",
+            paramLabel = "NODE",
+            split = ",",
+            description = "Only messages from or to these nodes; also 'clients' and 'services'.")
+    List<String> lanes;
+
+    @Option(names = "--type", paramLabel = "TYPE", split = ",", description = "Only messages of these types.")
+    List<String> types;
+
+    @Option(
+            names = "--until",
+            paramLabel = "TIME",
+            description = "Only messages up to this time of day, such as 14:03:07.215.")
+    String until;
+
+    /** @throws UserException if they don't go together */
+    void check(boolean follows) {
+        String given = lanes != null ? "--node" : types != null ? "--type" : until != null ? "--until" : null;
+        if (given != null && !isWanted) {
+            throw UserException.usage(given + " chooses among messages, so it needs --messages.", null);
+        }
+        if (until != null && follows) {
+            throw UserException.usage("--follow shows new messages, so it can't go with --until.", null);
+        }
+    }
+
+    /** @throws UserException if a node is unknown */
+    MessageFilter filter(List<String> nodes) {
+        Set<String> chosen = lanes == null ? Set.of() : Set.copyOf(lanes);
+        for (String lane : chosen) {
+            if (!nodes.contains(lane) && !lane.equals(MessageFilter.CLIENTS) && !lane.equals(MessageFilter.SERVICES)) {
+                throw UserException.usage(
+                        "There is no node '" + lane + "'.",
+                        "--node takes " + String.join(", ", nodes) + ", clients and services");
+            }
+        }
+        return new MessageFilter(nodes, chosen, types == null ? Set.of() : Set.copyOf(types));
+    }
+}

@@ -1,0 +1,114 @@
+package kvctl.cli.ui.timeline;
+
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneId;
+import java.time.ZonedDateTime;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.List;
+import kvctl.cli.core.monitor.EventText;
+import kvctl.cli.core.monitor.LiveCluster.Happened;
+import kvctl.cli.core.monitor.ToldFaults;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Ink;
+import kvctl.cli.core.output.TextWidth;
+import kvctl.protocol.NodeSight.Event;
+import kvctl.protocol.ShardMap;
+import kvctl.text.Bytes;
+
+/** What has happened, for a terminal: a column for each node, or where that has no room a line with the node's name. */
+final class TimelineDrawing {
+    private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("HH:mm:ss.SSS");
+    private static final int TIME_WIDTH = 12;
+    private static final int GAP = 2;
+
+    /** Of a column, in characters. */
+    private static final int NARROWEST = 18;
+
+    private static final int WIDEST = 38;
+
+    private final Console console;
+    private final ShardMap map;
+    private final List<ShardMap.Group> groups;
+    private final List<String> names;
+    private final int width;
+    private final boolean hasColumns;
+
+    private final ToldFaults faults = new ToldFaults();
+
+    private LocalDate day = LocalDate.now();
+    private boolean begun;
+
+    /** @param groups whose events are drawn; their nodes have the columns */
+    TimelineDrawing(Console console, ShardMap map, List<ShardMap.Group> groups) {
+        this.console = console;
+        this.map = map;
+        this.groups = groups;
+        this.names = map.nodes().stream()
+                .filter(node ->
+                        groups.stream().anyMatch(group -> group.nodeIds().contains(node.nodeId())))
+                .map(ShardMap.Node::name)
+                .toList();
+        int columns = console.columns();
+        int room = (columns - TIME_WIDTH) / Math.max(1, names.size()) - GAP;
+        this.hasColumns = room >= NARROWEST;
+        this.width = hasColumns
+                ? Math.min(room, WIDEST)
+                : names.stream().mapToInt(String::length).max().orElse(0);
+    }
+
+    /** The lines for what has happened since the last call. */
+    List<String> draw(List<Happened> news) {
+        List<String> lines = new ArrayList<>();
+        for (Happened each : news) {
+            Event event = each.event();
+            if (EventText.isOfFault(event) && !faults.isFirst(each)) {
+                continue;
+            }
+            if (!begun && hasColumns) {
+                StringBuilder head = new StringBuilder(" ".repeat(TIME_WIDTH));
+                names.forEach(name -> head.append(" ".repeat(GAP)).append(padded(name)));
+                lines.add(console.paint(Ink.BOLD, head.toString().stripTrailing()));
+            }
+            begun = true;
+            ZonedDateTime at = Instant.ofEpochMilli(event.atMs()).atZone(ZoneId.systemDefault());
+            if (!at.toLocalDate().equals(day)) {
+                day = at.toLocalDate();
+                lines.add(console.paint(Ink.DIM, day.toString()));
+            }
+            lines.addAll(lines(each, console.paint(Ink.DIM, TIME.format(at))));
+        }
+        return lines;
+    }
+
+    private List<String> lines(Happened each, String time) {
+        Event event = each.event();
+        String text = Bytes.shown(Bytes.of(EventText.of(map, event)), false);
+        if (EventText.isOfFault(event) || EventText.isRemark(event)) { // Both name their nodes themselves.
+            Ink ink = EventText.isRemark(event) ? Ink.RED : Ink.YELLOW;
+            return List.of(time + " ".repeat(GAP) + console.paint(ink, text));
+        }
+        if (groups.size() > 1 && !EventText.isOfNode(event)) {
+            text = map.group(event.groupId()).name() + ": " + text;
+        }
+        Ink ink = event.kind().equals("leads")
+                ? Ink.GREEN
+                : event.kind().equals("steps-down") ? Ink.RED : EventText.isOfNode(event) ? Ink.YELLOW : Ink.PLAIN;
+        String name = map.nodeName(each.nodeId());
+        int column = names.indexOf(name);
+        if (!hasColumns || column < 0) {
+            return List.of(time + " ".repeat(GAP) + padded(name) + " ".repeat(GAP) + console.paint(ink, text));
+        }
+        String before = " ".repeat(column * (width + GAP) + GAP);
+        List<String> lines = new ArrayList<>();
+        for (String part : TextWidth.wrapped(text, width)) {
+            lines.add((lines.isEmpty() ? time : " ".repeat(TIME_WIDTH)) + before + console.paint(ink, part));
+        }
+        return lines;
+    }
+
+    private String padded(String name) {
+        return name + " ".repeat(Math.max(0, width - name.length()));
+    }
+}

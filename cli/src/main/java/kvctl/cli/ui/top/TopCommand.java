@@ -1,0 +1,174 @@
+package kvctl.cli.ui.top;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.monitor.LiveCluster;
+import kvctl.cli.core.monitor.Moment;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.shell.Runner;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Target;
+import kvctl.cli.core.syntax.Words;
+import kvctl.protocol.ShardMap;
+import kvctl.text.UserException;
+import org.jline.terminal.Size;
+import picocli.CommandLine.Command;
+
+@Command(
+        name = "top",
+        header = "Watch the cluster live on the terminal, with keys to break it.",
+        description =
+                "%nUp and Down choose a node. Then p pauses or resumes it, k kills it, s starts it, and c cuts it off from all "
+                        + "others. h heals all faults. For each key, the screen shows the command that does the same. q, Esc and "
+                        + "Ctrl-C quit.",
+        footer = {"  Watch your cluster:", "    kvctl top", "  Watch the cluster called demo:", "    kvctl -c demo top"
+        })
+public final class TopCommand implements Callable<Integer> {
+    private static final long REDRAW_MS = 200;
+
+    /** Ten moments came in this time, if all goes well. */
+    private static final long LOST_MS = 1_000;
+
+    private final Shell shell;
+    private final Runner commands;
+
+    /** The last one, and when it came. */
+    private volatile Heard heard;
+
+    /** Id of a node; 0 once that is gone, so that no key hits the one in its place. */
+    private int chosen;
+
+    private boolean isInterrupted;
+    private int firstGroup;
+
+    private record Heard(Moment moment, long atNs) {}
+
+    /** @param commands run what the keys ask for */
+    public TopCommand(Shell shell, Runner commands) {
+        this.shell = shell;
+        this.commands = commands;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        Console console = shell.console();
+        Format format = shell.settings().format();
+        if (format != Format.AUTO && format != Format.TABLE) {
+            throw UserException.usage(
+                    "'top' draws on the terminal and has no " + format.word() + " output.", instead());
+        }
+        if (!console.inIsTty() || !console.outIsTty()) {
+            throw needsTerminal();
+        }
+        shell.connection().freshMap(); // Says what is wrong, if nobody answers.
+        Target target = shell.connection().target();
+        Settings settings = shell.settings().withCluster(target.name()).withFormat(Format.AUTO);
+        heard = null;
+        try (LiveCluster cluster = new LiveCluster(() -> Target.find(console.env(), settings));
+                Keystrokes keys = new Keystrokes(shell, commands, settings, kvctl(console.env(), target))) {
+            cluster.watch(moment -> heard = new Heard(moment, System.nanoTime()));
+            while (heard == null) {
+                shell.pause(REDRAW_MS / 10);
+            }
+            chosen = heard.moment().map().nodes().get(0).nodeId();
+            isInterrupted = false;
+            try (FullScreen screen = FullScreen.open(console)) {
+                if (screen == null) {
+                    throw needsTerminal();
+                }
+                show(screen, keys);
+            }
+        }
+        if (isInterrupted) {
+            shell.cancel(); // Also the script or the \watch that it may stand in, once what was begun is done.
+        }
+        return 0;
+    }
+
+    private static UserException needsTerminal() {
+        return UserException.usage("'top' needs a terminal that can be drawn on.", instead());
+    }
+
+    private static String instead() {
+        return "kvctl status; kvctl timeline --follow";
+    }
+
+    /** How a command begins that goes to the same cluster from another shell. */
+    private static String kvctl(Map<String, String> env, Target target) {
+        try {
+            if (Target.find(env, Settings.of(env)).name().equals(target.name())) {
+                return "kvctl";
+            }
+        } catch (UserException e) {
+            // There it has to be named, too.
+        }
+        return "kvctl -c " + Words.quoted(target.name());
+    }
+
+    private void show(FullScreen screen, Keystrokes keys) throws IOException {
+        WriteRates pace = new WriteRates();
+        while (!shell.isCancelled()) {
+            Heard last = heard;
+            Moment now = last.moment();
+            pace.note(now);
+            List<ShardMap.Node> nodes = now.map().nodes();
+            if (at(nodes) < 0) {
+                chosen = 0;
+            }
+            boolean isLost = (System.nanoTime() - last.atNs()) / 1_000_000 > LOST_MS;
+            Size size = screen.size();
+            TopDrawing.Look look = new TopDrawing.Look(chosen, firstGroup, keys.deeds(), isLost);
+            screen.draw(size, TopDrawing.draw(shell.console(), now, pace, look, size.getColumns(), size.getRows()));
+            if (!press(screen.key(REDRAW_MS), keys, now)) {
+                return;
+            }
+        }
+    }
+
+    /** Breaks or mends the chosen node. */
+    private void change(String key, Keystrokes keys, Moment now) {
+        if (chosen == 0) {
+            return;
+        }
+        String node = now.map().nodeName(chosen);
+        switch (key) {
+            case "p" -> keys.run(now.node(chosen).state().equals("paused") ? "resume" : "pause", node);
+            case "k" -> keys.run("kill", node);
+            case "s" -> keys.run("start", node, "--wait", "0"); // The screen shows when it is back.
+            default -> keys.run("isolate", node);
+        }
+    }
+
+    /** Place of the chosen node; -1: it is none of them. */
+    private int at(List<ShardMap.Node> nodes) {
+        return nodes.stream().map(ShardMap.Node::nodeId).toList().indexOf(chosen);
+    }
+
+    private void choose(List<ShardMap.Node> nodes, int by) {
+        int next = Math.max(0, Math.min(at(nodes) + by, nodes.size() - 1));
+        chosen = nodes.get(next).nodeId();
+    }
+
+    /** Does what the key asks for. False: to leave. */
+    private boolean press(String key, Keystrokes keys, Moment now) {
+        switch (key) {
+            case "up" -> choose(now.map().nodes(), -1);
+            case "down" -> choose(now.map().nodes(), 1);
+            case "left" -> firstGroup = Math.max(0, firstGroup - 1);
+            case "right" ->
+                firstGroup = Math.min(firstGroup + 1, now.map().groups().size() - 1);
+            case "p", "k", "s", "c" -> change(key, keys, now);
+            case "h" -> keys.run("heal");
+            case "ctrl-c", "q", "esc", "end" -> {
+                isInterrupted = key.equals("ctrl-c");
+                return false;
+            }
+            default -> {}
+        }
+        return true;
+    }
+}

@@ -1,0 +1,351 @@
+package kvctl.cli.ui.top;
+
+import java.time.Instant;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import kvctl.cli.command.status.Spare;
+import kvctl.cli.core.monitor.EventText;
+import kvctl.cli.core.monitor.LiveCluster.Happened;
+import kvctl.cli.core.monitor.Moment;
+import kvctl.cli.core.monitor.ToldFaults;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Ink;
+import kvctl.cli.core.output.TextWidth;
+import kvctl.cli.core.syntax.Words;
+import kvctl.cli.ui.top.Keystrokes.Deed;
+import kvctl.protocol.Fault;
+import kvctl.protocol.Majority;
+import kvctl.protocol.NodeSight.Event;
+import kvctl.protocol.NodeSight.Replica;
+import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
+import kvctl.text.Bytes;
+
+/** The screen of {@code top}: groups, nodes, what happened, what was done, keys. The same moment gives the same lines. */
+public final class TopDrawing {
+    private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("HH:mm:ss");
+
+    /** Lines that are there however many groups and nodes there are: title, gaps, head, deeds and keys. */
+    private static final int FIXED = 9;
+
+    private static final int EVENTS_LEAST = 3;
+    private static final int DEED_LINES = 2;
+    private static final int NAME_MOST = 12;
+    private static final int STATE_WIDTH = 7;
+    private static final int CELL_LEAST = "candidate t4".length();
+    private static final int FAULTS_LEAST = "cut off".length();
+    private static final int GAP = 2;
+
+    /** What says little where there is room for little; {@code timeline} tells it. */
+    private static final Set<String> SMALL_EVENTS = Set.of("votes", "refuses", "follows");
+
+    /**
+     * What the user looks at.
+     *
+     * @param nodeId is chosen
+     * @param firstGroup number of the first one shown, if there is no room for all
+     * @param deeds the last ones last
+     * @param isLost nothing was heard of the cluster for a while
+     */
+    public record Look(int nodeId, int firstGroup, List<Deed> deeds, boolean isLost) {}
+
+    private final Console console;
+    private final Moment now;
+    private final WriteRates pace;
+    private final Look look;
+    private final List<ShardMap.Group> groups;
+    private final int columns;
+    private final int nameWidth;
+    private boolean hidesGroups;
+
+    public static List<String> draw(Console console, Moment now, WriteRates pace, Look look, int columns, int rows) {
+        return new TopDrawing(console, now, pace, look, columns).lines(rows);
+    }
+
+    private TopDrawing(Console console, Moment now, WriteRates pace, Look look, int columns) {
+        this.console = console;
+        this.now = now;
+        this.pace = pace;
+        this.look = look;
+        this.columns = columns;
+        this.groups = groups(now.map());
+        this.nameWidth = now.map().nodes().stream()
+                .mapToInt(node -> Math.min(NAME_MOST, TextWidth.of(node.name())))
+                .max()
+                .orElse(0);
+    }
+
+    /** The controller last: without it the others go on. */
+    static List<ShardMap.Group> groups(ShardMap map) {
+        List<ShardMap.Group> groups = new ArrayList<>(map.dataGroups());
+        groups.add(map.group(ShardMap.CONTROLLER));
+        groups.removeIf(group -> group == null);
+        return groups;
+    }
+
+    private List<String> lines(int rows) {
+        List<ShardMap.Node> nodes = now.map().nodes();
+        int room = Math.max(2, rows - FIXED - EVENTS_LEAST);
+        int nodeLines = Math.min(nodes.size(), Math.max(room - groups.size(), (room + 1) / 2));
+        int groupLines = Math.min(groups.size(), room - nodeLines);
+        List<String> lines = new ArrayList<>();
+        lines.add(title());
+        lines.add("");
+        List<ShardMap.Group> shownGroups = window(groups, look.firstGroup(), groupLines);
+        hidesGroups = shownGroups.size() < groups.size();
+        shownGroups.forEach(group -> lines.add(group(group)));
+        addHidden(lines, groups.size() - shownGroups.size(), "group", "Left or Right");
+        lines.add("");
+        int chosen = 0;
+        while (chosen < nodes.size() - 1 && nodes.get(chosen).nodeId() != look.nodeId()) {
+            chosen++;
+        }
+        List<ShardMap.Node> shownNodes = window(nodes, chosen - Math.max(0, nodeLines - 2), nodeLines);
+        addNodes(lines, shownNodes);
+        addHidden(lines, nodes.size() - shownNodes.size(), "node", "Up or Down");
+        lines.add("");
+        int events = rows - lines.size() - DEED_LINES - 2;
+        lines.addAll(events(Math.max(0, events)));
+        while (lines.size() < rows - DEED_LINES - 1) {
+            lines.add("");
+        }
+        lines.addAll(deeds());
+        while (lines.size() < rows - 1) {
+            lines.add("");
+        }
+        List<String> fitting = new ArrayList<>(lines.subList(0, Math.max(0, rows - 1)));
+        fitting.add(keys());
+        return fitting;
+    }
+
+    /** What there is room for from about the first on; a line is left for how many others there are. */
+    private static <T> List<T> window(List<T> all, int first, int lines) {
+        if (all.size() <= lines) {
+            return all;
+        }
+        int shown = Math.max(1, lines - 1);
+        int from = Math.max(0, Math.min(first, all.size() - shown));
+        return all.subList(from, from + shown);
+    }
+
+    private void addHidden(List<String> lines, int hidden, String what, String keys) {
+        if (hidden > 0) {
+            String more = hidden + " more " + what + (hidden == 1 ? "" : "s") + ": press " + keys;
+            lines.add(console.paint(Ink.DIM, TextWidth.cut("  " + more, columns)));
+        }
+    }
+
+    private String title() {
+        int all = now.map().nodes().size();
+        int up = look.isLost() ? 0 : now.up();
+        String nodes = up == 0
+                ? "no node responds; waiting for one"
+                : up == all ? "all " + all + " nodes up" : up + " of " + all + " nodes up";
+        String name = TextWidth.cut(now.cluster(), Math.max(NAME_MOST, columns - nodes.length() - GAP));
+        return console.paint(Ink.BOLD, name)
+                + " ".repeat(GAP)
+                + console.paint(
+                        up == 0 ? Ink.RED : up < all ? Ink.YELLOW : Ink.PLAIN,
+                        TextWidth.cut(nodes, columns - TextWidth.of(name) - GAP));
+    }
+
+    // --- groups ---
+
+    private String group(ShardMap.Group group) {
+        int names = groups.stream()
+                .mapToInt(each -> Math.min(NAME_MOST, TextWidth.of(each.name())))
+                .max()
+                .orElse(0);
+        String head = TextWidth.fit(group.name(), names) + " ".repeat(GAP);
+        Majority quorum = now.quorum(group);
+        if (quorum.isUntold() || now.map().isOfPrograms() && now.up() == 0) {
+            String reach = quorum.isUntold() ? Spare.untold(quorum) : "no program responds";
+            return console.paint(Ink.BOLD, head) + TextWidth.cut(reach, columns - TextWidth.of(head));
+        }
+        int leader = now.leader(group.groupId());
+        int spare = quorum.spare();
+        String leads = leader == 0 ? "no leader" : TextWidth.cut(now.map().nodeName(leader), NAME_MOST) + " leads";
+        String unit = now.map().isOfPrograms() ? "commits" : "writes"; // A program may put its reads into the log, too.
+        String writes = String.format(Locale.ROOT, "%,9d %s/s", pace.writes(group.groupId()), unit);
+        String fate = spare < 0
+                ? "no majority: writes wait"
+                : leader == 0
+                        ? "writes wait for a leader"
+                        : spare == 0 ? "can't lose another node" : "survives " + Words.count(spare, "more failure");
+        Ink ink = leader == 0 || spare < 0 ? Ink.RED : spare == 0 ? Ink.YELLOW : Ink.PLAIN;
+        String middle = TextWidth.fit(leads, Math.max("no leader".length(), nameWidth + " leads".length()));
+        int rest = columns - TextWidth.of(head + middle + writes) - GAP;
+        return console.paint(Ink.BOLD, head)
+                + console.paint(leader == 0 ? Ink.RED : Ink.GREEN, middle)
+                + writes
+                + " ".repeat(GAP)
+                + console.paint(ink, TextWidth.cut(fate, rest));
+    }
+
+    // --- nodes ---
+
+    private void addNodes(List<String> lines, List<ShardMap.Node> nodes) {
+        int cell = CELL_LEAST;
+        for (ShardMap.Group group : groups) {
+            cell = Math.max(cell, Math.min(NAME_MOST, TextWidth.of(group.name())));
+            for (ShardMap.Node node : now.map().nodes()) {
+                cell = Math.max(cell, TextWidth.of(role(node.nodeId(), group)));
+            }
+        }
+        int left = GAP + nameWidth + GAP + STATE_WIDTH;
+        int room = columns - left - GAP - FAULTS_LEAST;
+        int gap = groups.size() * (cell + GAP) <= room ? GAP : 1;
+        int count = Math.max(1, Math.min(groups.size(), room / (cell + gap)));
+        int from = Math.max(0, Math.min(look.firstGroup(), groups.size() - count));
+        List<ShardMap.Group> shown = groups.subList(from, from + count);
+
+        StringBuilder head = new StringBuilder(" ".repeat(left));
+        for (ShardMap.Group group : shown) {
+            head.append(" ".repeat(gap)).append(TextWidth.fit(group.name(), cell));
+        }
+        hidesGroups |= count < groups.size();
+        String more = count == groups.size() ? "" : " ".repeat(GAP) + "+" + (groups.size() - count);
+        lines.add(console.paint(Ink.DIM, TextWidth.cut((head + more).stripTrailing(), columns)));
+        for (ShardMap.Node node : nodes) {
+            boolean isChosen = node.nodeId() == look.nodeId();
+            Moment.Seen seen = now.node(node.nodeId());
+            String state = seen.state().equals("older") ? "up" : seen.state();
+            String name = (isChosen ? "> " : "  ") + TextWidth.fit(node.name(), nameWidth) + " ".repeat(GAP);
+            StringBuilder line = new StringBuilder(console.paint(isChosen ? Ink.BOLD : Ink.PLAIN, name))
+                    .append(console.paint(seen.answers() ? Ink.PLAIN : Ink.RED, TextWidth.fit(state, STATE_WIDTH)));
+            for (ShardMap.Group group : shown) {
+                String role = role(node.nodeId(), group);
+                Ink ink = role.startsWith("LEADER") ? Ink.GREEN : role.startsWith("follower") ? Ink.PLAIN : Ink.YELLOW;
+                line.append(" ".repeat(gap)).append(console.paint(ink, TextWidth.fit(role, cell)));
+            }
+            String broken = TextWidth.cut(faults(node.nodeId()), columns - left - count * (cell + gap) - GAP);
+            line.append(broken.isEmpty() ? "" : " ".repeat(GAP) + console.paint(Ink.YELLOW, broken));
+            lines.add(line.toString());
+        }
+    }
+
+    /** What a node is to a group, with the term that it is in; empty: nothing, or it does not say. */
+    private String role(int nodeId, ShardMap.Group group) {
+        Replica replica = now.node(nodeId).replica(group.groupId());
+        int leader = now.leader(group.groupId());
+        long missing = leader == 0 || leader == nodeId ? 0 : missing(nodeId, leader, group.groupId());
+        if (replica == null) {
+            return missing == 0 ? "" : behind(missing);
+        }
+        String term = " t" + replica.term();
+        return switch (Role.of(replica.role())) {
+            case LEADER -> leader == nodeId ? "LEADER" + term : "old leader";
+            case CANDIDATE -> "candidate" + term;
+            case PRE_CANDIDATE -> "pre-vote" + term;
+            case FOLLOWER ->
+                missing > 0 ? behind(missing) : (replica.leaderId() == 0 ? "no leader" : "follower") + term;
+            case FORGETFUL -> "copies" + term;
+            case UNTOLD -> "";
+            default -> replica.role();
+        };
+    }
+
+    /** Entries that it should have by now and has not, as the leader knows; 0 if that has heard nothing of its log. */
+    private long missing(int nodeId, int leader, int groupId) {
+        Replica led = now.node(leader).replica(groupId);
+        return led.peers().stream()
+                .filter(peer ->
+                        peer.nodeId() == nodeId && peer.matchIndex() > 0 && peer.matchIndex() < pace.settled(groupId))
+                .mapToLong(peer -> led.commitIndex() - peer.matchIndex())
+                .findFirst()
+                .orElse(0);
+    }
+
+    private static String behind(long entries) {
+        return (entries < 10_000 ? entries : entries < 10_000_000 ? entries / 1_000 + "k" : entries / 1_000_000 + "M")
+                + " behind";
+    }
+
+    /** Of its links those that are not explained by the other end, which is cut off from all. */
+    private String faults(int nodeId) {
+        List<String> all = new ArrayList<>();
+        long links =
+                now.cutFrom(nodeId).stream().filter(peer -> !now.isCutOff(peer)).count();
+        if (now.isCutOff(nodeId)) {
+            all.add("cut off");
+        } else if (links > 0) {
+            all.add(links == 1 ? "1 link cut" : links + " links cut");
+        }
+        now.faults().stream()
+                .filter(fault -> fault.concerns(nodeId) && !(fault instanceof Fault.Cut))
+                .map(fault -> fault.text(String::valueOf).split(" ", 2)[0])
+                .distinct()
+                .forEach(all::add);
+        return String.join(", ", all);
+    }
+
+    // --- what happened, and what was done ---
+
+    private List<String> events(int most) {
+        ToldFaults faults = new ToldFaults();
+        List<Happened> all = new ArrayList<>(now.past());
+        all.sort(EventText.IN_TIME);
+        Set<Integer> gone = new HashSet<>();
+        all.removeIf(each -> SMALL_EVENTS.contains(each.event().kind())
+                || EventText.isOfFault(each.event()) && !faults.isFirst(each)
+                || each.event().kind().equals("state") && isKnown(each, gone));
+        return all.subList(Math.max(0, all.size() - most), all.size()).stream()
+                .map(this::event)
+                .toList();
+    }
+
+    /** A node that was killed and begins to start is down in another way. */
+    private static boolean isKnown(Happened each, Set<Integer> gone) {
+        String state = each.event().text();
+        if (state.equals("up") || state.equals("older")) {
+            gone.remove(each.nodeId());
+            return false;
+        }
+        return !gone.add(each.nodeId()) && state.equals("down");
+    }
+
+    private String event(Happened each) {
+        Event event = each.event();
+        boolean isRemark = EventText.isRemark(event);
+        String node = EventText.isOfFault(event) || isRemark ? "" : now.map().nodeName(each.nodeId()) + " ";
+        ShardMap.Group group = EventText.isOfNode(event) ? null : now.map().group(event.groupId());
+        String text = (group == null ? "" : group.name() + ": ") + node + EventText.of(now.map(), event);
+        Ink ink = event.kind().equals("leads")
+                ? Ink.GREEN
+                : event.kind().equals("steps-down") || isRemark
+                        ? Ink.RED
+                        : EventText.isOfNode(event) ? Ink.YELLOW : Ink.PLAIN;
+        String time = TIME.format(Instant.ofEpochMilli(event.atMs()).atZone(ZoneId.systemDefault()));
+        String shown = Bytes.shown(Bytes.of(text), false);
+        return console.paint(Ink.DIM, time)
+                + " ".repeat(GAP)
+                + console.paint(ink, TextWidth.cut(shown, columns - time.length() - GAP));
+    }
+
+    /** The last one, and why it failed, or the one before it. */
+    private List<String> deeds() {
+        List<String> lines = new ArrayList<>();
+        List<Deed> last = look.deeds();
+        for (Deed deed : last.subList(Math.max(0, last.size() - DEED_LINES), last.size())) {
+            String end = !deed.isDone() ? " ..." : deed.problem() == null ? "  done" : "  failed:";
+            lines.add(console.paint(Ink.CYAN, TextWidth.cut("$ " + deed.command() + end, columns)));
+        }
+        String problem = last.isEmpty() ? null : last.get(last.size() - 1).problem();
+        if (problem != null) {
+            lines.add(console.paint(Ink.RED, TextWidth.cut("  " + Bytes.shown(Bytes.of(problem), false), columns)));
+        }
+        return lines.subList(Math.max(0, lines.size() - DEED_LINES), lines.size());
+    }
+
+    private String keys() {
+        String pause = now.node(look.nodeId()).state().equals("paused") ? "resume" : "pause";
+        String choose = hidesGroups ? "arrows choose" : "Up/Down choose";
+        String keys = choose + "  p " + pause + "  k kill  s start  c cut off  h heal all  q quit";
+        return console.paint(Ink.DIM, TextWidth.cut(keys, columns));
+    }
+}

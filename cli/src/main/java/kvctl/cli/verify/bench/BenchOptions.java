@@ -1,0 +1,215 @@
+package kvctl.cli.verify.bench;
+
+import java.nio.file.Path;
+import java.util.List;
+import kvctl.text.Durations;
+import kvctl.text.UserException;
+import picocli.CommandLine.Option;
+
+/** The options that make a {@link Plan}. */
+final class BenchOptions {
+    private static final int CLIENTS = 16;
+
+    /** With a rate they only have to be enough, also while nobody answers. */
+    private static final int CLIENTS_AT_RATE = 1_000;
+
+    private static final int KEYS = 1_000;
+    private static final int VALUE_BYTES = 100;
+
+    /** Ten fields of 100 bytes. */
+    private static final int YCSB_VALUE_BYTES = 1_000;
+
+    @Option(
+            names = "--clients",
+            paramLabel = "N",
+            description = "The number of requests under way at the same time (default 16; with --rate at most 1000).")
+    private Integer clients;
+
+    @Option(
+            names = "--connections",
+            paramLabel = "N",
+            description =
+                    "The number of connections to each node, shared by the clients (default 1 per 1024 clients, as a "
+                            + "program has).")
+    private Integer connections;
+
+    @Option(
+            names = "--rate",
+            paramLabel = "N",
+            description = "Send N requests per second, even if earlier ones are still waiting. Latency counts from the "
+                    + "planned moment, so a pause shows in every request that it delayed.")
+    private Long rate;
+
+    @Option(names = "--mix", paramLabel = "R/W", description = "Percentages of reads and writes (default 50/50).")
+    private String mix;
+
+    @Option(
+            names = "--ycsb",
+            paramLabel = "A-F",
+            description = "A core workload of YCSB. A: half reads, half updates. B: 95 %% reads, 5 %% updates. C: only "
+                    + "reads. D: 95 %% reads, mostly of the newest keys, 5 %% inserts. E: 95 %% scans of up "
+                    + "to 100 keys, 5 %% inserts. F: half reads, half read-modify-writes. All --keys are "
+                    + "stored first. Unlike in YCSB, a record is one value of 1000 bytes instead of ten "
+                    + "fields, and an update replaces all of it.")
+    private String ycsb;
+
+    @Option(
+            names = "--dist",
+            paramLabel = "WHICH",
+            description = "Which keys are requested most: uniform (all equally; the default), latest (the newest; the "
+                    + "default of --ycsb D), or zipf (a few random ones: zipfian 0.99, scrambled; the "
+                    + "default of the other --ycsb workloads).")
+    private String choice;
+
+    @Option(
+            names = "--keys",
+            paramLabel = "N|random",
+            description = "The number of keys (default 1000); or random: each write stores a new random key, and reads "
+                    + "request one of those.")
+    private String keys;
+
+    @Option(
+            names = "--key-size",
+            paramLabel = "BYTES",
+            defaultValue = "16",
+            description = "The length of a key, including its prefix (default 16).")
+    private int keyBytes;
+
+    @Option(
+            names = "--value-size",
+            paramLabel = "BYTES",
+            description = "The length of a value (default 100; with --ycsb 1000).")
+    private Integer valueBytes;
+
+    @Option(names = "--ops", paramLabel = "N", description = "Stop after N requests, instead of after --duration.")
+    private Long requests;
+
+    @Option(
+            names = "--fill",
+            description = "Store every key once, in order, and fail if one could not be stored. Can't be combined with "
+                    + "--mix, --ycsb, --dist, --ops, --duration or --warmup.")
+    private boolean fill;
+
+    @Option(names = "--duration", paramLabel = "TIME", description = "How long to send requests (default 10s).")
+    private String duration;
+
+    @Option(
+            names = "--warmup",
+            paramLabel = "TIME",
+            description = "Send requests for this time before the measurement begins (default 1s; 0 for none).")
+    private String warmup;
+
+    @Option(
+            names = "--seed",
+            paramLabel = "N",
+            defaultValue = "1",
+            description = "Determines the values and the order of requests (default 1).")
+    private long seed;
+
+    @Option(
+            names = "--prefix",
+            paramLabel = "PREFIX",
+            defaultValue = "bench:",
+            description = "The prefix of all keys (default bench:).")
+    private String prefix;
+
+    @Option(names = "--shards", paramLabel = "N,N", description = "Use only keys of these shards (default: all).")
+    private String shards;
+
+    @Option(
+            names = "--report",
+            paramLabel = "FILE",
+            description =
+                    "Write a page for the browser: throughput and latency over time, with faults, elections and shard "
+                            + "moves, and how long each delayed writes.")
+    Path report;
+
+    /** @throws UserException (usage) if an option is wrong, or two do not fit together */
+    Plan plan() {
+        if (requests != null && duration != null) {
+            throw UserException.usage("Give either --ops or --duration, not both.", null);
+        }
+        if (requests != null && requests < 1) {
+            throw UserException.usage("--ops must be 1 or more, not " + requests + ".", null);
+        }
+        if (fill && (requests != null || duration != null || mix != null || warmup != null)) {
+            throw UserException.usage("--fill can't be combined with --mix, --ops, --duration or --warmup.", null);
+        }
+        if (fill && (ycsb != null || choice != null)) {
+            throw UserException.usage("--fill can't be combined with --ycsb or --dist.", null);
+        }
+        if (rate != null) {
+            Plan.within("--rate", rate, 1, Plan.RATE_MAX);
+        }
+        int atOnce = clients != null ? clients : rate != null ? CLIENTS_AT_RATE : CLIENTS;
+        Plan.Data data = data();
+        return new Plan(
+                atOnce,
+                connections != null ? connections : connections(atOnce),
+                rate == null ? 0 : rate,
+                fill ? data.keys() : requests == null ? 0 : requests,
+                fill || requests != null ? 0 : Durations.parseMs(duration == null ? "10s" : duration),
+                fill ? 0 : Durations.parseMs(warmup == null ? "1s" : warmup),
+                fill,
+                workload(data),
+                data);
+    }
+
+    private Plan.Data data() {
+        int bytes = valueBytes != null ? valueBytes : ycsb == null ? VALUE_BYTES : YCSB_VALUE_BYTES;
+        List<Integer> only = shards == null ? List.of() : Plan.shards(shards);
+        return new Plan.Data(keys(), keyBytes, bytes, seed, prefix, only);
+    }
+
+    private int keys() {
+        if (keys == null) {
+            return KEYS;
+        }
+        if (!keys.equalsIgnoreCase("random")) {
+            long number = number();
+            Plan.within("--keys", number, 1, Plan.KEYS_MAX);
+            return (int) number;
+        }
+        if (fill || ycsb != null || choice != null) {
+            String other = fill ? "--fill" : ycsb != null ? "--ycsb" : "--dist";
+            throw UserException.usage(
+                    "--keys random makes its own keys, but " + other + " needs a number of them.",
+                    other + " with --keys 100000, for example");
+        }
+        return Plan.Data.RANDOM;
+    }
+
+    private long number() {
+        try {
+            return Long.parseLong(keys);
+        } catch (NumberFormatException e) {
+            String hint = switch (keys.toLowerCase(java.util.Locale.ROOT)) {
+                case "zipf", "zipfian", "latest", "uniform" -> "--dist " + keys + " says which keys are requested most";
+                case "sequential", "seq", "all" -> "--fill stores every key once, in order";
+                default -> "kvctl help bench";
+            };
+            throw UserException.usage("'" + keys + "' is not a valid value for --keys: use a number, or random.", hint);
+        }
+    }
+
+    private Workload workload(Plan.Data data) {
+        if (ycsb != null && mix != null) {
+            throw UserException.usage("Give either --ycsb or --mix: a YCSB workload has its own mix.", null);
+        }
+        Workload sent = ycsb != null ? Workload.ycsb(ycsb) : Workload.mix(fill ? "0/100" : mix == null ? "50/50" : mix);
+        if (data.keys() == Plan.Data.RANDOM) {
+            if (sent.reads() == 100) {
+                throw UserException.usage(
+                        "--keys random reads only what the bench has written, but --mix " + mix + " writes nothing.",
+                        "kvctl bench --fill --keys 100000, then --mix " + mix + " --keys 100000");
+            }
+            return sent.inserting();
+        }
+        return choice == null ? sent : sent.with(Workload.Choice.of(choice));
+    }
+
+    private static int connections(int clients) {
+        int needed = (clients + Plan.CLIENTS_PER_CONNECTION_MAX - 1) / Plan.CLIENTS_PER_CONNECTION_MAX;
+        return Math.max(1, Math.min(Plan.CONNECTIONS_MAX, needed));
+    }
+}

@@ -1,0 +1,77 @@
+package kvctl.cli.verify.bench;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonToken;
+import com.fasterxml.jackson.core.json.JsonReadFeature;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import kvctl.text.FileError;
+import kvctl.text.SavedText;
+import kvctl.text.UserException;
+
+/**
+ * What {@code bench -o json} wrote into a file, of this release or another one.
+ *
+ * @param fields numbers as Long, all else as String or null, in the order of the file
+ */
+record SavedResult(String file, Map<String, Object> fields) {
+    private static final String SCHEMA = "kvctl/bench/1";
+    private static final String HOW = "kvctl bench -o json > FILE saves a result";
+    private static final JsonFactory JSON = JsonFactory.builder()
+            .enable(JsonReadFeature.ALLOW_UNESCAPED_CONTROL_CHARS)
+            .enable(JsonReadFeature.ALLOW_BACKSLASH_ESCAPING_ANY_CHARACTER)
+            .build();
+
+    /** @throws UserException (usage) if the file has no result of bench */
+    static SavedResult read(Path file) {
+        String text = text(file);
+        Map<String, Object> fields = new LinkedHashMap<>();
+        boolean isWhole = false;
+        boolean isAll = false;
+        try (JsonParser json = JSON.createParser(text)) {
+            if (json.nextToken() == JsonToken.START_OBJECT) {
+                while (json.nextToken() == JsonToken.FIELD_NAME) {
+                    String name = json.currentName();
+                    switch (json.nextToken()) {
+                        case START_OBJECT, START_ARRAY -> json.skipChildren();
+                        case VALUE_NUMBER_INT -> fields.put(name, json.getLongValue());
+                        case VALUE_NULL -> fields.put(name, null);
+                        default -> fields.put(name, json.getText());
+                    }
+                }
+                isWhole = true;
+                isAll = json.nextToken() == null;
+            }
+        } catch (IOException e) {
+            // The fields before it say what the file is.
+        }
+        Object schema = fields.get("schema");
+        if (text.isBlank()) {
+            throw UserException.usage(file + " is empty.", HOW);
+        } else if ("kvctl/error/1".equals(schema)) {
+            throw UserException.usage(file + " contains no result, but an error: " + fields.get("message"), HOW);
+        } else if (schema instanceof String other && !other.equals(SCHEMA)) {
+            throw UserException.usage(file + " is not a result of 'bench': it says '" + other + "'.", HOW);
+        } else if (schema == null || !isWhole) {
+            throw UserException.usage(file + " is not a JSON result of 'bench'.", HOW);
+        } else if (!isAll) {
+            throw UserException.usage(file + " contains more than one result.", "save each one in its own file");
+        }
+        fields.remove("schema");
+        return new SavedResult(file.toString(), fields);
+    }
+
+    private static String text(Path file) {
+        try {
+            return SavedText.read(file);
+        } catch (NoSuchFileException e) {
+            throw UserException.usage("There is no file " + file + ".", null);
+        } catch (IOException e) {
+            throw UserException.usage("Cannot read " + file + ": " + FileError.why(e) + ".", null);
+        }
+    }
+}

@@ -1,0 +1,108 @@
+package kvctl.cli.verify.check;
+
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+import kvctl.check.History;
+import kvctl.check.HistoryFormat;
+import kvctl.check.HistoryFormatException;
+import kvctl.check.TxnHistory;
+import kvctl.cli.core.shell.Shell;
+import kvctl.text.FileError;
+import kvctl.text.UserException;
+
+/** The history in the files that a user has named. */
+final class HistoryFiles {
+    private final Shell shell;
+    private final List<Path> files;
+    private final History history;
+    private TxnHistory txns;
+
+    /**
+     * Reads them.
+     *
+     * @throws UserException (usage) if they can't be read, or hold no history
+     */
+    HistoryFiles(Shell shell, List<Path> files) throws IOException {
+        this.shell = shell;
+        this.files = files;
+        this.history = read();
+    }
+
+    /** The history, or the outline of one with transactions. */
+    History history() {
+        return history;
+    }
+
+    /** Null: the history has no transactions. */
+    TxnHistory txns() {
+        return txns;
+    }
+
+    String title() {
+        return files.stream()
+                .map(file -> isInput(file) ? source(file) : file.getFileName().toString())
+                .collect(Collectors.joining(", "));
+    }
+
+    private static boolean isInput(Path file) {
+        return file.toString().equals("-");
+    }
+
+    static String source(Path file) {
+        return isInput(file) ? "standard input" : file.toString();
+    }
+
+    private History read() throws IOException {
+        List<BufferedInputStream> opened = new ArrayList<>();
+        try {
+            for (Path file : files) {
+                opened.add(new BufferedInputStream(open(file)));
+            }
+            if (TxnHistory.isNext(opened.get(0))) {
+                if (files.size() > 1) {
+                    throw UserException.usage("A history of transactions is one file; judge each alone.", null);
+                }
+                txns = TxnHistory.read(opened.get(0));
+                return txns.outline();
+            }
+            HistoryFormat.Reading reading = HistoryFormat.readAll(opened);
+            if (reading.remark() != null) {
+                shell.note(reading.remark());
+            }
+            return reading.history();
+        } catch (HistoryFormatException e) {
+            throw UserException.usage(source(files.get(e.source())) + ": " + e.getMessage(), null);
+        } catch (IOException e) {
+            String which = files.size() == 1 ? source(files.get(0)) : "the files";
+            throw UserException.usage("Cannot read " + which + ": " + FileError.why(e) + ".", null);
+        } finally {
+            for (InputStream in : opened) {
+                in.close();
+            }
+        }
+    }
+
+    private InputStream open(Path file) {
+        if (isInput(file) && shell.inputIsTaken()) {
+            throw UserException.usage(
+                    "Standard input already holds the commands, so it can't hold a history, too.", "check FILE");
+        }
+        if (Files.isDirectory(file)) { // It can be opened, and only reading it fails.
+            throw UserException.usage("Cannot read " + file + ": it is a folder.", null);
+        }
+        try {
+            return isInput(file) ? shell.console().in() : Files.newInputStream(file);
+        } catch (NoSuchFileException e) {
+            throw UserException.usage("There is no file " + file + ".", null);
+        } catch (IOException e) {
+            throw UserException.usage("Cannot read " + source(file) + ": " + FileError.why(e) + ".", null);
+        }
+    }
+}

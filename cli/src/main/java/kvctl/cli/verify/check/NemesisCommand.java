@@ -1,0 +1,164 @@
+package kvctl.cli.verify.check;
+
+import java.util.concurrent.Callable;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Supplier;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Stop;
+import kvctl.cli.verify.workload.Subject;
+import kvctl.text.Durations;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+@Command(
+        name = "nemesis",
+        header = "Break the cluster again and again, by a random schedule.",
+        footer = {
+            "  Break it every 5 seconds, for a minute:",
+            "    kvctl nemesis run --faults kill,pause,one-way --every 5s --for 1m --seed 42",
+            "  Only write the schedule, as a script:",
+            "    kvctl nemesis run --faults all --for 1m --seed 42 --plan > schedule.kv",
+            "  Break it beside other commands, at the prompt or in a script:",
+            "    nemesis start --faults kill",
+            "    nemesis stop"
+        })
+public final class NemesisCommand {
+    private final Shell shell;
+    private final Supplier<Subject> subject;
+    private Subject cluster;
+    private Nemesis running;
+
+    /** @param subject opens the cluster to break */
+    public NemesisCommand(Shell shell, Supplier<Subject> subject) {
+        this.shell = shell;
+        this.subject = subject;
+    }
+
+    /** Options of both ways to run it. */
+    private static final class Options {
+        @Option(
+                names = "--faults",
+                paramLabel = "FAULTS",
+                completionCandidates = Schedule.Names.class,
+                defaultValue = "kill,pause,partition,one-way,delay,drop",
+                description =
+                        "What to break, separated by commas: kill, pause, partition, isolate, one-way, delay, drop, "
+                                + "duplicate, reorder, clog, disk, clock, move; cut means partition, isolate and "
+                                + "one-way; or all (default: kill,pause,partition,one-way,delay,drop).")
+        private String kinds;
+
+        @Option(
+                names = "--for",
+                paramLabel = "TIME",
+                defaultValue = "1m",
+                description = "How long to run (default " + "1m).")
+        private String time;
+
+        @Option(names = "--seed", paramLabel = "N", description = "Determines the schedule (default: random).")
+        private Long seed;
+
+        @Mixin
+        private final NemesisOptions nemesis = new NemesisOptions();
+
+        long forMs() {
+            return Durations.parseMs(time);
+        }
+
+        long seed() {
+            return seed == null ? ThreadLocalRandom.current().nextInt(1_000_000) : seed;
+        }
+    }
+
+    private Nemesis begin(Options options) {
+        cluster = subject.get();
+        long seed = options.seed();
+        Schedule schedule = options.nemesis.draw(options.kinds, cluster, seed, options.forMs());
+        shell.note(NemesisOptions.shown(schedule, seed));
+        return new Nemesis(schedule, cluster, shell::note);
+    }
+
+    private void end(Nemesis nemesis) {
+        try {
+            nemesis.close();
+        } finally {
+            cluster.close();
+        }
+        shell.note(nemesis.done() + " faults made, all healed");
+    }
+
+    /** {@code nemesis run}. */
+    @Command(
+            name = "run",
+            header = "Break the cluster for a while; at the end, or on Ctrl-C, everything is healed.",
+            footer = {"  Break it for 30 seconds:", "    kvctl nemesis run --for 30s"})
+    final class Run implements Callable<Integer> {
+        @Mixin
+        private final Options options = new Options();
+
+        @Option(names = "--plan", description = "Only print the schedule, as a script.")
+        private boolean plan;
+
+        @Override
+        public Integer call() {
+            if (plan) {
+                try (Subject looked = subject.get()) {
+                    options.nemesis
+                            .draw(options.kinds, looked, options.seed(), options.forMs())
+                            .script()
+                            .forEach(shell.console()::line);
+                }
+                shell.console().flush();
+                return 0;
+            }
+            try (Stop stop = new Stop(shell)) {
+                Nemesis nemesis = begin(options);
+                stop.await(options.forMs());
+                end(nemesis);
+                return stop.code();
+            }
+        }
+    }
+
+    /** {@code nemesis start}. */
+    @Command(
+            name = "start",
+            header = "Break the cluster beside the commands that follow.",
+            footer = {"  Start it (at the prompt or in a script):", "    nemesis start --faults kill"})
+    final class Start implements Callable<Integer> {
+        @Mixin
+        private final Options options = new Options();
+
+        @Override
+        public Integer call() {
+            if (running != null) {
+                throw new UserException(ExitCode.CONFLICT, "A nemesis is already running.", "nemesis stop ends it");
+            }
+            running = begin(options);
+            return 0;
+        }
+    }
+
+    /** {@code nemesis stop}. */
+    @Command(
+            name = "stop",
+            header = "End the nemesis and heal everything.",
+            footer = {"  End it:", "    nemesis stop"})
+    final class End implements Callable<Integer> {
+        @Override
+        public Integer call() {
+            if (running == null) {
+                throw new UserException(
+                        ExitCode.CONFLICT,
+                        "No nemesis was started at this prompt or in this script.",
+                        shell.isRepl() ? "nemesis start" : "kvctl nemesis run");
+            }
+            Nemesis ending = running;
+            running = null;
+            end(ending);
+            return 0;
+        }
+    }
+}

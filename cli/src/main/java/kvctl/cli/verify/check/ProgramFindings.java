@@ -1,0 +1,198 @@
+package kvctl.cli.verify.check;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import kvctl.check.Operation;
+import kvctl.check.Verdict;
+import kvctl.cli.core.monitor.MessageFiles;
+import kvctl.cli.core.monitor.MessageText;
+import kvctl.cli.core.output.TextWidth;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.Words;
+import kvctl.cli.verify.workload.Timeline;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Recorded;
+import kvctl.cluster.local.StageDir;
+import kvctl.cluster.process.ProgramCommand;
+import kvctl.node.external.LoggedMessage;
+import kvctl.node.external.Remark;
+import kvctl.node.topology.Topology;
+
+/** What the stage has seen of somebody's own program during a check, beside what the clients saw. */
+final class ProgramFindings {
+    private static final int MESSAGES = 12;
+    private static final int LINE_COLUMNS = 130;
+
+    /** A message is logged a moment before the client has it, and the clocks are compared by milliseconds. */
+    private static final long SLACK_US = 2_000;
+
+    private final Shell shell;
+    private final StageDir stage;
+    private final MessageFiles files;
+    private final boolean keepsData;
+    private final long startMs = System.currentTimeMillis();
+    private final long startNs = System.nanoTime();
+
+    ProgramFindings(Shell shell) {
+        this.shell = shell;
+        ClusterDir dir = shell.connection().target().dir();
+        this.stage = StageDir.of(dir);
+        this.files = new MessageFiles(stage.root());
+        Topology topology = Recorded.read(dir);
+        this.keepsData = topology.program().keepsData();
+        ProgramCommand.changedFile(dir, topology)
+                .ifPresent(file -> shell.note(file + " has changed since the nodes were started; " + shell.kvctl()
+                        + " restart all runs the new one."));
+    }
+
+    /** Another one at each call. */
+    long number() {
+        try {
+            return stage.nextCheck(startMs / 1000);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** The first break of a rule of Raft since the check began; null: there is none. */
+    Remark broken() {
+        return during(Remark.Kind.RAFT);
+    }
+
+    private Remark during(Remark.Kind kind) {
+        return stage.remarks(startMs).stream()
+                .filter(remark -> remark.kind() == kind)
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** A broken rule convicts a program, even if no client has noticed yet; and one that has crashed is not acquitted. */
+    Verdict over(Verdict verdict, Remark broken) {
+        Remark worst = broken != null ? broken : during(Remark.Kind.END);
+        if (worst == null || verdict.kind() == Verdict.Kind.VIOLATED) {
+            return verdict;
+        }
+        Verdict.Kind kind = broken != null ? Verdict.Kind.VIOLATED : Verdict.Kind.UNKNOWN;
+        return new Verdict(kind, null, worst.told(), List.of(), List.of(), false, verdict.counts(), verdict.stale());
+    }
+
+    /** Says what else the programs did wrong, what the verdict is worth, and which messages led to a violation. */
+    void tell(Verdict verdict, Remark broken, Check.Outcome outcome) {
+        Stream.concat(stage.remarks(0).stream(), stage.remarks(startMs).stream())
+                .distinct()
+                .filter(remark -> !remark.told().equals(verdict.reason()))
+                .forEach(remark -> shell.note((remark.atMs() < startMs ? "Before this check: " : "") + remark.told()));
+        Timeline timeline = outcome.timeline();
+        if (verdict.kind() == Verdict.Kind.OK) {
+            String elections = timeline.elections().isEmpty()
+                    ? ""
+                    : " and " + Words.count(timeline.elections().size(), "new leader");
+            shell.note(
+                    "This run, with " + Words.count(timeline.faults().size(), "fault") + elections
+                            + ", shows no mistake. A rare one takes minutes to show: try --for 5m --nemesis isolate --every 3s.");
+        } else if (verdict.kind() == Verdict.Kind.UNKNOWN && outcome.lastFailure() != null) {
+            shell.note("The last request that failed: " + outcome.lastFailure());
+        } else if (verdict.kind() == Verdict.Kind.VIOLATED) {
+            if (!keepsData
+                    && timeline.faults().stream().anyMatch(fault -> fault.text().startsWith("kill"))) {
+                shell.note(
+                        "Nodes were killed, and the program's command has no {data}: what it keeps in memory is lost then.");
+            }
+            showMessages(verdict, broken);
+        }
+    }
+
+    /** A broken rule is nearer to the cause than the wrong answer that follows from it. */
+    private void showMessages(Verdict verdict, Remark broken) {
+        try {
+            if (broken != null) {
+                before(broken.node(), broken.atMs() * 1000 + 1000, List.of());
+            } else if (!verdict.operations().isEmpty()) {
+                List<LoggedMessage> wrong =
+                        exchange(verdict.operations().get(verdict.operations().size() - 1));
+                if (!wrong.isEmpty()) {
+                    before(wrong.get(1).from(), wrong.get(1).loggedUs(), wrong);
+                }
+            }
+        } catch (UncheckedIOException e) {
+            shell.note("The messages around it can't be read: " + e.getMessage());
+        }
+    }
+
+    /** The request and the reply of an operation; empty if they are not in the log. */
+    private List<LoggedMessage> exchange(Operation operation) {
+        long toUs = wallUs(operation.endNs() == Operation.OPEN ? operation.startNs() : operation.endNs()) + SLACK_US;
+        String type = operation.kind() == Operation.Kind.GET
+                ? "read"
+                : operation.kind() == Operation.Kind.PUT ? "write" : "cas";
+        List<LoggedMessage> during = new ArrayList<>();
+        files.forward(
+                files.at(wallUs(operation.startNs()) - SLACK_US),
+                message -> message.loggedUs() <= toUs && during.add(message));
+        during.removeIf(message -> !isOfClient(message));
+        Collections.reverse(during); // Nodes that were asked before may have refused.
+        for (LoggedMessage request : during) {
+            if (request.type().equals(type) && request.body().contains("\"key\":" + operation.key() + ",")) {
+                for (LoggedMessage reply : during) {
+                    if (repliesTo(reply, request) && reply.body().contains(Objects.toString(operation.value(), ""))) {
+                        return List.of(request, reply);
+                    }
+                }
+            }
+        }
+        return List.of();
+    }
+
+    private static boolean repliesTo(LoggedMessage reply, LoggedMessage request) {
+        return reply.to().equals(request.from())
+                && reply.body().matches("(?s).*\"in_reply_to\"\\s*:\\s*" + request.number() + "\\b.*");
+    }
+
+    /** @param ofClients the only messages of clients that are shown */
+    private void before(String node, long untilUs, List<LoggedMessage> ofClients) {
+        ArrayDeque<LoggedMessage> last = new ArrayDeque<>();
+        files.backward(files.at(untilUs + 1), message -> {
+            boolean isWanted = (message.from().equals(node) || message.to().equals(node))
+                    && message.fate() != LoggedMessage.Fate.HELD
+                    && (!isOfClient(message) || ofClients.contains(message));
+            if (isWanted && (last.isEmpty() || !isRepeat(message, last.getFirst()))) {
+                last.addFirst(message);
+            }
+            return last.size() < MESSAGES;
+        });
+        if (!last.isEmpty()) {
+            shell.note("The last messages of " + node + " until then:");
+            last.forEach(message -> shell.note("  " + line(message)));
+            shell.note("More of them: " + shell.kvctl() + " timeline --messages --until "
+                    + Remark.timeOfDay(untilUs / 1000));
+        }
+    }
+
+    private static boolean isRepeat(LoggedMessage message, LoggedMessage other) {
+        return message.from().equals(other.from())
+                && message.to().equals(other.to())
+                && message.fate() == other.fate()
+                && message.body().equals(other.body());
+    }
+
+    private static String line(LoggedMessage message) {
+        String fate = MessageText.isLost(message) ? message.fate().word() : "";
+        String way = "%3s > %-3s %-7s %s ".formatted(message.from(), message.to(), fate, message.type());
+        return Remark.timeOfDay(message.loggedUs() / 1000) + "  "
+                + TextWidth.cut(MessageText.shown(way) + MessageText.gist(message), LINE_COLUMNS);
+    }
+
+    private static boolean isOfClient(LoggedMessage message) {
+        return LoggedMessage.isClient(message.from()) || LoggedMessage.isClient(message.to());
+    }
+
+    private long wallUs(long timeNs) {
+        return startMs * 1000 + (timeNs - startNs) / 1000;
+    }
+}

@@ -1,0 +1,53 @@
+package kvctl.cli.verify.check;
+
+import java.util.Locale;
+import kvctl.check.Operation;
+import kvctl.cli.core.output.PageText;
+
+/** Words of a report: what was called and answered, and when. Stateless. */
+final class ReportText {
+    private ReportText() {}
+
+    /** A moment, from the beginning of the run, in the unit that suits the run. */
+    static String moment(long ns, long runNs) {
+        if (runNs < 1_000_000) {
+            return String.format(Locale.ROOT, "%,d ns", ns);
+        }
+        return runNs < 1_000_000_000
+                ? String.format(Locale.ROOT, "%.6f ms", ns / 1e6)
+                : String.format(Locale.ROOT, "%.6f s", ns / 1e9);
+    }
+
+    /** What was called: {@code cas v3 "x"}. */
+    static String call(Operation op, int charsMax) {
+        String argument = op.argument() == null ? "" : " " + quoted(op.argument(), charsMax);
+        String expected = expected(op, charsMax);
+        return op.kind().name().toLowerCase(Locale.ROOT) + (expected == null ? "" : " " + expected) + argument;
+    }
+
+    /** What a cas expects; null for others. */
+    static String expected(Operation op, int charsMax) {
+        if (op.kind() != Operation.Kind.CAS) {
+            return null;
+        }
+        String value = op.call().expectedValue();
+        return value == null ? "v" + op.call().expectedVersion() : quoted(value, charsMax);
+    }
+
+    /** What was answered: {@code "x" v7}. */
+    static String answer(Operation op, int charsMax) {
+        if (op.outcome() != Operation.Outcome.DONE) {
+            return op.outcome() == Operation.Outcome.FAILED ? "failed" : "unknown";
+        }
+        String version = op.version() == Operation.NOT_TOLD ? "" : "v" + op.version();
+        if (op.kind() == Operation.Kind.GET) {
+            return op.value() == null ? "no such key" : (quoted(op.value(), charsMax) + " " + version).strip();
+        }
+        String done = op.effective() ? "done" : "not done";
+        return version.isEmpty() ? done : done + ", " + version;
+    }
+
+    static String quoted(String value, int charsMax) {
+        return '"' + PageText.shown(value, charsMax) + '"';
+    }
+}

@@ -1,0 +1,116 @@
+package kvctl.cli.verify.harness;
+
+import java.util.List;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
+import kvctl.protocol.Change;
+import kvctl.protocol.Configuration;
+import kvctl.protocol.Response;
+import kvctl.text.Durations;
+
+/** What a case asks of the shard controller: to read configurations and to make them, each when its turn has come. */
+public final class Configurations {
+    private static final long CHANGE_MS = 180_000;
+    private static final long RETRY_MS = 15;
+
+    private final Lab lab;
+
+    Configurations(Lab lab) {
+        this.lab = lab;
+    }
+
+    private KvClient client() {
+        return lab.client();
+    }
+
+    /** As the controller has it; 0: the newest. */
+    public Configuration configuration(long number) {
+        return query(number).configuration();
+    }
+
+    /** No case has a bound for how long the controller is without a leader. */
+    private Response.ConfigurationReply query(long number) {
+        long endNs = lab.nowNs() + lab.lenient(CHANGE_MS) * 1_000_000;
+        while (true) {
+            lab.checkStopped();
+            try {
+                return lab.answer(client().configurationAsync(number), "query");
+            } catch (KvException e) {
+                lab.expect(
+                        e.code().retryable() && lab.nowNs() < endNs, "an answer from the controller", e.getMessage());
+                lab.sleep(RETRY_MS);
+            }
+        }
+    }
+
+    /** Shards that are on their way. */
+    public int movesLeft() {
+        return query(0).movesLeft();
+    }
+
+    Configuration join(String group, List<String> nodes) {
+        List<Integer> ids = nodes.stream().map(lab::id).toList();
+        return change(
+                "join " + group + " " + Team.list(nodes), new Change.Join(List.of(new Change.NewGroup(group, ids, 1))));
+    }
+
+    Configuration leave(String... groups) {
+        return change("leave " + String.join(" ", groups), new Change.Leave(List.of(groups)));
+    }
+
+    public Configuration move(int shardId, String group) {
+        return change("move " + shardId + " " + group, new Change.Move(shardId, group));
+    }
+
+    /** Makes the change when its turn has come; its shards may be on their way on return. */
+    Configuration change(String text, Change change) {
+        Configuration made = make(text, change);
+        lab.say("%s: configuration %d", text, made.number());
+        return made;
+    }
+
+    /** As above, and says nothing. */
+    public Configuration make(String text, Change change) {
+        long endNs = lab.nowNs() + lab.lenient(CHANGE_MS) * 1_000_000;
+        while (true) {
+            lab.checkStopped();
+            try {
+                return lab.answer(client().reconfigureAsync(change, 0, false), text)
+                        .after();
+            } catch (KvException e) {
+                Configuration now = configuration(0);
+                if (isIn(now, change)) { // What was sent to a leader that died then may have been done.
+                    return now;
+                }
+                lab.expect(e.code().retryable() && lab.nowNs() < endNs, "'" + text + "' to succeed", e.getMessage());
+                lab.sleep(RETRY_MS);
+            }
+        }
+    }
+
+    private static boolean isIn(Configuration now, Change change) {
+        if (change instanceof Change.Join join) {
+            return join.groups().stream().allMatch(group -> now.group(group.name()) != null);
+        } else if (change instanceof Change.Leave leave) {
+            return leave.groups().stream().allMatch(group -> now.group(group) == null);
+        }
+        Change.Move move = (Change.Move) change;
+        Configuration.Group to = now.group(move.group());
+        return to != null && now.shardGroups()[move.shardId()] == to.groupId();
+    }
+
+    /** Waits until no shard is on its way, and notes how long that took. */
+    public void settle() {
+        long fromNs = lab.nowNs();
+        settled();
+        lab.took("moves", lab.msSince(fromNs));
+    }
+
+    /** Waits until no shard is on its way. */
+    void settled() {
+        long fromNs = lab.nowNs();
+        boolean settled = lab.until(() -> movesLeft() == 0, lab.lenient(CHANGE_MS));
+        lab.expect(
+                settled, "all shards to arrive", "some are still moving after " + Durations.text(lab.msSince(fromNs)));
+    }
+}

@@ -1,0 +1,226 @@
+package kvctl.cli.verify.simulate;
+
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Stop;
+import kvctl.node.sim.ClusterRun;
+import kvctl.node.sim.ClusterSize;
+import kvctl.node.sim.Shortest;
+import kvctl.sim.Outcome;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+@Command(
+        name = "simulate",
+        header = "Simulate whole clusters with random faults, and check them after every event.",
+        description =
+                "%nNothing real is touched: no process, no network, no disk, and time is virtual. Each seed has its "
+                        + "own nodes, groups, load and faults, while groups join and leave and shards move. The "
+                        + "same seed with the same options repeats the same run. If a rule was broken, the exit "
+                        + "code is 11, and the output names the command that shows how.",
+        footer = {
+            "  Simulate 1000 clusters:",
+            "    kvctl simulate --seeds 1..1000",
+            "  Give each of them five nodes and three groups:",
+            "    kvctl simulate --seeds 1..1000 --nodes 5 --groups 3",
+            "  Test transactions, keys that end and watches:",
+            "    kvctl simulate --seeds 1..1000 --txn",
+            "  Show which operations met which faults:",
+            "    kvctl simulate --seeds 1..1000 --coverage",
+            "  Find the fewest faults that make a seed fail:",
+            "    kvctl simulate --seed 7341 --shrink",
+            "  Show everything that happened:",
+            "    kvctl simulate --seed 7341 --trace | less"
+        })
+public final class SimulateCommand implements Callable<Integer> {
+    private static final Pattern RANGE = Pattern.compile("([0-9]{1,12})(?:\\.\\.([0-9]{1,12}))?");
+    private static final Pattern NUMBERS = Pattern.compile("[0-9]{1,6}(,[0-9]{1,6}){0,9999}");
+
+    /** To shrink one seed. */
+    private static final int RUNS_MAX = 500;
+
+    private final Shell shell;
+
+    @Option(names = "--seeds", paramLabel = "A..B", description = "Simulate all seeds from A to B (default 1..100).")
+    private String seeds;
+
+    @Option(names = "--seed", paramLabel = "N", description = "Simulate a single seed.")
+    private Long seed;
+
+    @Option(
+            names = "--nodes",
+            paramLabel = "N",
+            description = "The number of nodes, 3 to 9 (default: each seed has 3 to 5).")
+    private Integer nodes;
+
+    @Option(
+            names = "--groups",
+            paramLabel = "N",
+            description = "The number of groups at the beginning, 1 to 8 (default: each seed has 1 to 3).")
+    private Integer groups;
+
+    @Option(
+            names = "--txn",
+            description =
+                    "Let the clients use transactions, counters, locks, keys that end and watches, while clocks also jump.")
+    private boolean txn;
+
+    @Option(names = "--coverage", description = "Show how many seeds had each operation under each fault.")
+    private boolean coverage;
+
+    @Option(
+            names = "--shrink",
+            description = "Repeat the first seed that fails with fewer and fewer faults, and show the shortest list of "
+                    + "faults that still breaks the same rule.")
+    private boolean shrink;
+
+    @Option(
+            names = "--only",
+            paramLabel = "N,N",
+            description =
+                    "With --seed: use only these of its faults, by the numbers that --shrink and --trace show; or "
+                            + "none.")
+    private String only;
+
+    @Option(names = "--trace", description = "Print everything that happened in this seed, with a column per node.")
+    private boolean trace;
+
+    @Option(
+            names = "--rows",
+            paramLabel = "N",
+            defaultValue = "2000",
+            description = "With --trace: show only the last N rows (default 2000).")
+    private int rows;
+
+    public SimulateCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        if (seed != null && seeds != null) {
+            throw UserException.usage("Give either --seed or --seeds, not both.", null);
+        }
+        if (trace && coverage) {
+            throw UserException.usage("Give either --trace or --coverage, not both.", null);
+        }
+        if (trace && shrink) {
+            throw UserException.usage(
+                    "Give either --trace or --shrink, not both.", "--shrink shows the command for the trace");
+        }
+        if (trace) {
+            return traced();
+        }
+        long first = seed != null ? seed : range(1);
+        long last = seed != null ? seed : range(2);
+        if (last < first) {
+            throw UserException.usage("--seeds must go up, for example 1..1000.", null);
+        }
+        return run(first, last);
+    }
+
+    private ClusterRun.Options options(long each) {
+        ClusterRun.Options all = ClusterRun.Options.of(each, size()).withTxn(txn);
+        return only == null ? all : all.only(numbers());
+    }
+
+    private List<Integer> numbers() {
+        if (seed == null) {
+            throw UserException.usage("--only needs --seed N, because each seed numbers its own faults.", null);
+        }
+        if (only.equals("none")) {
+            return List.of();
+        }
+        if (!NUMBERS.matcher(only).matches()) {
+            throw UserException.usage(
+                    "'" + only + "' is not a list of fault numbers.", "write for example --only 2,17, or --only none");
+        }
+        int known = ClusterRun.timetable(ClusterRun.Options.of(seed, size()).withTxn(txn))
+                .rows()
+                .size();
+        List<Integer> numbers =
+                Arrays.stream(only.split(",")).map(Integer::valueOf).toList();
+        for (int number : numbers) {
+            if (number < 1 || number > known) {
+                throw UserException.usage(
+                        "Seed %d has %d faults; there is no fault %d.".formatted(seed, known, number),
+                        "kvctl simulate " + (txn ? "--txn " : "") + size().options() + "--seed " + seed
+                                + " --trace shows them");
+            }
+        }
+        return numbers;
+    }
+
+    private ClusterSize size() {
+        return new ClusterSize(
+                within("--nodes", nodes, ClusterSize.NODES_MIN, ClusterSize.NODES_MAX),
+                within("--groups", groups, ClusterSize.GROUPS_MIN, ClusterSize.GROUPS_MAX));
+    }
+
+    private static int within(String option, Integer number, int min, int max) {
+        if (number != null && (number < min || number > max)) {
+            throw UserException.usage("%s must be from %d to %d, not %d.".formatted(option, min, max, number), null);
+        }
+        return number == null ? 0 : number;
+    }
+
+    private long range(int end) {
+        String text = seeds == null ? "1..100" : seeds;
+        Matcher range = RANGE.matcher(text);
+        if (!range.matches()) {
+            throw UserException.usage("'" + text + "' is not a range of seeds.", "write for example 1..1000");
+        }
+        return Long.parseLong(end == 2 && range.group(2) != null ? range.group(2) : range.group(1));
+    }
+
+    private int traced() {
+        if (seed == null || rows < 1) {
+            throw UserException.usage(
+                    seed == null ? "--trace needs --seed N." : "--rows must be 1 or more.",
+                    "kvctl simulate --seed 7 --trace");
+        }
+        ClusterRun.Options options = options(seed);
+        ClusterRun.timetable(options).rows().forEach(row -> shell.console().line(row.toString()));
+        shell.console().line("");
+        Outcome outcome = ClusterRun.recorded(options, rows);
+        shell.console().print(outcome.trace());
+        shell.console().flush();
+        shell.note(outcome.verdict());
+        return outcome.broken() == null ? 0 : ExitCode.VIOLATED.code();
+    }
+
+    private int run(long first, long last) {
+        SimulateResult result = new SimulateResult();
+        Progress progress = new Progress(shell);
+        long startNs = System.nanoTime();
+        long shrinkingNs = 0;
+        try (Stop stop = new Stop(shell)) {
+            for (long n = 0; n <= last - first && !stop.isAsked(); n++) {
+                ClusterRun.Options options = options(first + n);
+                Outcome outcome = ClusterRun.run(options, result.coverage);
+                result.add(outcome);
+                if (outcome.broken() != null) {
+                    progress.say(outcome.report());
+                    if (shrink && result.shortest == null) {
+                        long fromNs = System.nanoTime();
+                        result.shortest = Shortest.of(options, RUNS_MAX, stop::isAsked);
+                        progress.say(result.shortest.report());
+                        shrinkingNs = System.nanoTime() - fromNs;
+                    }
+                }
+                progress.tell(result.progress(last - first + 1));
+            }
+            if (shrink && result.failed() == 0) {
+                shell.note("No seed failed, so there is nothing to shorten.");
+            }
+            result.write(shell, (System.nanoTime() - startNs - shrinkingNs) / 1_000_000, coverage);
+            return result.failed() > 0 ? ExitCode.VIOLATED.code() : stop.code();
+        }
+    }
+}

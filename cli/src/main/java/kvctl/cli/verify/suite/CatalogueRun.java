@@ -1,0 +1,134 @@
+package kvctl.cli.verify.suite;
+
+import java.util.List;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Stop;
+import kvctl.cli.verify.harness.CaseNotes;
+import kvctl.cli.verify.harness.CaseOutcome;
+import kvctl.cli.verify.harness.Failed;
+import kvctl.cli.verify.harness.Figures;
+import kvctl.cli.verify.harness.Lab;
+import kvctl.cli.verify.harness.Needs;
+import kvctl.cli.verify.harness.Scenario;
+import kvctl.cli.verify.harness.Skipped;
+import kvctl.cli.verify.harness.Tidy;
+import kvctl.client.KvException;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+
+/**
+ * Does cases one after the other. Whatever ends one, a closed output or a bug too, the cluster is set right behind it.
+ */
+final class CatalogueRun {
+    private final Shell shell;
+    private final Lab lab;
+    private final CaseNotes journal;
+    private final Audience report;
+    private final Stop stop;
+    private final Tidy tidy;
+    private boolean violated;
+    private boolean hurried;
+    private RuntimeException untidy;
+
+    /** @throws Failed if the cluster can't be used */
+    CatalogueRun(Shell shell, Lab lab, CaseNotes journal, Audience report, Stop stop) {
+        this.shell = shell;
+        this.lab = lab;
+        this.journal = journal;
+        this.report = report;
+        this.stop = stop;
+        this.tidy = new Tidy(lab);
+    }
+
+    /** Does them, until the user wants an end or the cluster can't be set right. */
+    void run(List<Scenario> chosen, Needs.Stage stage) {
+        String[] left = {null};
+        try {
+            for (Scenario scenario : chosen) {
+                if (stop.isAsked() || hurried || untidy != null) {
+                    break;
+                }
+                String missing = scenario.isReal() ? scenario.needs().missing(stage) : "simulated";
+                if (missing == null) {
+                    done(scenario);
+                } else {
+                    report.end(new CaseOutcome(
+                            scenario, CaseOutcome.Kind.SKIP, 0, new Figures(), List.of(), null, missing));
+                }
+            }
+        } finally {
+            tidyUp(() -> left[0] = tidy.afterAll());
+        }
+        if (left[0] != null) {
+            report.say(left[0]);
+        }
+    }
+
+    private void done(Scenario scenario) {
+        try {
+            report.begin(scenario);
+            lab.begin(scenario);
+            CaseOutcome outcome = outcome(scenario);
+            violated |= outcome.failure() != null && outcome.failure().violated();
+            report.end(outcome);
+            if (stop.isAsked()) {
+                shell.note("Interrupted. Repairing the cluster first; press Ctrl-C again to leave it broken.");
+            }
+        } finally {
+            tidyUp(tidy::afterCase);
+        }
+    }
+
+    private CaseOutcome outcome(Scenario scenario) {
+        Failed failure = null;
+        String reason = null;
+        try {
+            scenario.body().run(lab);
+        } catch (Failed e) {
+            failure = e;
+        } catch (Skipped e) {
+            reason = e.getMessage();
+        } catch (KvException e) {
+            failure = new Failed("an answer", e.getMessage(), "kvctl status", false);
+        }
+        CaseOutcome.Kind kind = failure != null
+                ? CaseOutcome.Kind.FAIL
+                : reason != null ? CaseOutcome.Kind.SKIP : CaseOutcome.Kind.PASS;
+        return new CaseOutcome(
+                scenario, kind, journal.elapsedMs(), journal.figures(), journal.steps(), failure, reason);
+    }
+
+    /** Keeps what it fails with: what ended the case matters more, and the sum is told all the same. */
+    private void tidyUp(Runnable tidying) {
+        if (hurried) {
+            return;
+        }
+        try {
+            tidying.run();
+        } catch (Skipped e) {
+            hurried = true;
+        } catch (RuntimeException e) {
+            untidy = untidy == null ? e : untidy;
+        }
+    }
+
+    /** How the command ends. @throws UserException if the cluster was not set right */
+    int code() {
+        if (hurried || untidy != null) {
+            throw new UserException(
+                    violated ? ExitCode.VIOLATED : hurried ? ExitCode.INTERRUPTED : ExitCode.EXPECTATION,
+                    hurried
+                            ? "Interrupted while the cluster was being repaired: it may still be broken."
+                            : "The cluster could not be repaired: " + untidy.getMessage() + ".",
+                    "kvctl heal; kvctl start all; kvctl query; kvctl delete " + Tidy.MARK,
+                    untidy);
+        } else if (violated) {
+            return ExitCode.VIOLATED.code();
+        } else if (report.count(CaseOutcome.Kind.FAIL) > 0) {
+            return ExitCode.EXPECTATION.code();
+        } else if (stop.isAsked()) {
+            return stop.code();
+        }
+        return report.count(CaseOutcome.Kind.PASS) == 0 ? ExitCode.UNDECIDED.code() : ExitCode.OK.code();
+    }
+}

@@ -1,0 +1,114 @@
+package kvctl.cli.verify.suite;
+
+import java.util.Iterator;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.function.Supplier;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Stop;
+import kvctl.cli.core.syntax.Words;
+import kvctl.cli.verify.harness.CaseNotes;
+import kvctl.cli.verify.harness.Lab;
+import kvctl.cli.verify.harness.Needs;
+import kvctl.cli.verify.workload.Subject;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "demo",
+        header = "Show on the running cluster what weaker consistency can cost.",
+        description =
+                "%nstale: a read returns an old value. lost-write: a write is acknowledged and then lost. lease: a slow clock "
+                        + "makes a lease read return an old value. A demo cuts links and heals them again, also after Ctrl-C, and deletes "
+                        + "its key 'demo:city'. Without a name, the demos are listed. Exit codes: 0 shown, 10 could not be shown.",
+        footer = {
+            "  Read an old value from a node that is cut off:",
+            "    kvctl demo stale",
+            "  Lose a write that was acknowledged:",
+            "    kvctl demo lost-write"
+        })
+public final class DemoCommand implements Callable<Integer> {
+    /** A machine that does other things, too, is no reason to give up. */
+    private static final double PATIENCE = 6;
+
+    private final Shell shell;
+    private final Supplier<Subject> subject;
+
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "NAME",
+            completionCandidates = Names.class,
+            description = "stale, lost-write or lease.")
+    private String name;
+
+    /** @param subject opens the cluster */
+    public DemoCommand(Shell shell, Supplier<Subject> subject) {
+        this.shell = shell;
+        this.subject = subject;
+    }
+
+    @Override
+    public Integer call() {
+        if (name == null) {
+            try (Rows rows = shell.rows("demo-list", Column.text("name"), Column.text("what"))) {
+                Demos.all()
+                        .forEach(demo ->
+                                rows.row(demo.scenario().name(), demo.scenario().what()));
+            }
+            return 0;
+        }
+        Demos.Demo demo = Demos.all().stream()
+                .filter(each -> each.scenario().name().equals(name))
+                .findFirst()
+                .orElseThrow(this::unknown);
+        try (Stop stop = new Stop(shell);
+                Subject cluster = subject.get()) {
+            VerifyCommand.requireSound(shell, "A demo");
+            try (DemoReport report = new DemoReport(shell)) {
+                return run(demo, cluster, report, stop);
+            }
+        }
+    }
+
+    private int run(Demos.Demo demo, Subject cluster, DemoReport report, Stop stop) {
+        CaseNotes journal = new CaseNotes(report::step, System::nanoTime);
+        Lab lab = new Lab(
+                cluster.running(),
+                journal,
+                new Lab.Options(System.currentTimeMillis(), 0, false, PATIENCE),
+                stop::isAsked);
+        try {
+            Needs.Stage stage = VerifyCommand.stage(cluster, lab);
+            CatalogueRun run = VerifyCommand.begun(shell, lab, journal, report, stop);
+            run.run(List.of(demo.scenario()), stage);
+            int code = run.code();
+            if (code == ExitCode.OK.code()) {
+                report.say(demo.moral());
+            }
+            return code == ExitCode.UNDECIDED.code() ? ExitCode.EXPECTATION.code() : code;
+        } finally {
+            lab.close();
+        }
+    }
+
+    private UserException unknown() {
+        List<String> names =
+                Demos.all().stream().map(each -> each.scenario().name()).toList();
+        String near = Words.nearest(name, names);
+        return UserException.usage(
+                "There is no demo '" + name + "'." + (near == null ? "" : " Did you mean '" + near + "'?"),
+                "kvctl demo");
+    }
+
+    /** For completion. */
+    static final class Names implements Iterable<String> {
+        @Override
+        public Iterator<String> iterator() {
+            return Demos.all().stream().map(each -> each.scenario().name()).iterator();
+        }
+    }
+}

@@ -1,0 +1,72 @@
+package kvctl.cli.command.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+import kvctl.cli.FakeNode;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.ShardMap;
+import org.junit.jupiter.api.Test;
+
+/** Which nodes {@code --from} asks. */
+final class BackupTest {
+    /** Nodes that have these roles in groups 1, 2 and so on, and have applied so many entries; without roles: one that is down. */
+    private static ClusterView view(Object[]... said) {
+        List<ShardMap.Node> places = new ArrayList<>();
+        List<ClusterView.Node> nodes = new ArrayList<>();
+        for (int id = 1; id <= said.length; id++) {
+            places.add(new ShardMap.Node(id, "n" + id, "127.0.0.1", 7100 + id));
+            List<NodeStatus.Replica> replicas = new ArrayList<>();
+            for (int group = 1; group < said[id - 1].length; group++) {
+                int applied = (int) said[id - 1][0];
+                replicas.add(new NodeStatus.Replica(
+                        group, "g" + group, (String) said[id - 1][group], 3, 0, 9, applied, 9, 1, 5, 2, List.of()));
+            }
+            var status = new NodeStatus(id, "n" + id, 40, 1, 1, 1, 1, FakeNode.STORE, replicas, List.of());
+            nodes.add(
+                    replicas.isEmpty()
+                            ? new ClusterView.Node(
+                                    places.get(id - 1), null, KvClient.failure(new IOException("refused")))
+                            : new ClusterView.Node(places.get(id - 1), status, null));
+        }
+        List<ShardMap.Group> groups = IntStream.rangeClosed(1, 3)
+                .mapToObj(id -> new ShardMap.Group(id, "g" + id, List.of(1, 2, 3), 0))
+                .toList();
+        return new ClusterView(
+                new ShardMap(1, 1, "id", new int[] {1}, new int[1], groups, places, ShardMap.Steering.FREE), nodes);
+    }
+
+    private static Object[] says(Object... appliedAndRoles) {
+        return appliedAndRoles;
+    }
+
+    @Test
+    void aNamedNodeServesOnlyWhatNoLeaderHas() {
+        ClusterView view = view(
+                says(9, "leader", "leader", "wiped"),
+                says(7, "follower", "diverged", "candidate"),
+                says(8, "follower", "follower", "candidate"));
+        assertThat(Backup.sources(view, List.of(2))).containsOnlyKeys(2, 3).containsValue(2);
+        assertThat(Backup.sources(view, List.of(2, 3)))
+                .as("the one that has more")
+                .containsEntry(3, 3)
+                .containsEntry(2, 2)
+                .hasSize(2);
+        assertThat(Backup.sources(view, List.of(1)))
+                .as("has nothing that is lost")
+                .isEmpty();
+    }
+
+    @Test
+    void aNamedNodeHasToAnswer() {
+        ClusterView view = view(says(9, "leader", "leader", "leader"), says(0));
+        assertThatThrownBy(() -> Backup.sources(view, List.of(2))).isInstanceOf(KvException.class);
+    }
+}

@@ -1,0 +1,40 @@
+package kvctl.cli.command.checkpoint;
+
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.IntStream;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
+import kvctl.protocol.ShardMap;
+import kvctl.text.UserException;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class CheckpointSaveTest {
+    @TempDir
+    Path home;
+
+    private static ShardMap map(int nodes) {
+        List<ShardMap.Node> all = IntStream.rangeClosed(1, nodes)
+                .mapToObj(id -> new ShardMap.Node(id, "n" + id, "10.0.0." + id, 7101))
+                .toList();
+        return new ShardMap(1, 1, "id", new int[1], new int[1], List.of(), all, ShardMap.Steering.FREE);
+    }
+
+    /** It would keep a log that the others then write anew. */
+    @Test
+    void aNodeOnAnotherMachineCantBeTakenBack() throws Exception {
+        ClusterDir dir = new ClusterDir(home.resolve("demo"));
+        ClusterDir.createDirectories(dir.root());
+        dir.write(new Endpoints("id", 1, 1, "", "", List.of(new Endpoints.Node(1, "n1", "10.0.0.1", 7101))));
+        assertThatCode(() -> CheckpointSaveCommand.refuseOthers(dir, map(1))).doesNotThrowAnyException();
+        assertThatThrownBy(() -> CheckpointSaveCommand.refuseOthers(dir, null))
+                .hasMessageContaining("may have nodes on other machines");
+        assertThatThrownBy(() -> CheckpointSaveCommand.refuseOthers(dir, map(2)))
+                .isInstanceOf(UserException.class)
+                .hasMessageContaining("nodes on other machines (n2)");
+    }
+}

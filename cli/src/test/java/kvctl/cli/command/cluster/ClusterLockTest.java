@@ -1,0 +1,53 @@
+package kvctl.cli.command.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import kvctl.cluster.local.ClusterDir;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class ClusterLockTest {
+    @TempDir
+    Path home;
+
+    /** The page of 'ui' runs commands in the prompt's own process. */
+    @Test
+    void aSecondCommandOfTheSameProcessDoesNotFreeTheLock() throws Exception {
+        try (ClusterLock first = ClusterLock.take(dir()).orElseThrow()) {
+            assertThat(first).isNotNull();
+            assertThat(ClusterLock.take(dir())).isEmpty();
+            assertThat(isFreeForOthers()).isFalse();
+        }
+        assertThat(isFreeForOthers()).isTrue();
+    }
+
+    private boolean isFreeForOthers() throws Exception {
+        String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+        String classes = System.getProperty("java.class.path");
+        Process other = new ProcessBuilder(
+                        java,
+                        "-cp",
+                        classes,
+                        Other.class.getName(),
+                        dir().root().toString())
+                .inheritIO()
+                .start();
+        assertThat(other.waitFor(60, TimeUnit.SECONDS)).isTrue();
+        return other.exitValue() == 0;
+    }
+
+    private ClusterDir dir() {
+        return new ClusterDir(home.resolve("demo"));
+    }
+
+    /** Another process, which ends with 1 if it does not get the lock. */
+    static final class Other {
+        private Other() {}
+
+        public static void main(String[] args) throws Exception {
+            System.exit(ClusterLock.take(new ClusterDir(Path.of(args[0]))).isPresent() ? 0 : 1);
+        }
+    }
+}

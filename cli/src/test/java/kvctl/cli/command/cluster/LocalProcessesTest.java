@@ -1,0 +1,38 @@
+package kvctl.cli.command.cluster;
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import kvctl.cli.TestConsole;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Recorded;
+import kvctl.node.topology.Topology;
+import kvctl.text.UserException;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class LocalProcessesTest {
+    @TempDir
+    Path home;
+
+    /** As every command does: whoever repairs a cluster goes on with the next node then. */
+    @Test
+    void aFileThatCannotBeUsedIsAnErrorInOurWords() throws Exception {
+        TestConsole kv = new TestConsole();
+        kv.env.put("KVCTL_HOME", home.toString());
+        ClusterDir dir = ClusterDir.of(home, "demo");
+        Topology topology = Topology.defaults("demo", 1, 1, 7101);
+        Recorded.write(dir, topology);
+        dir.write(Recorded.endpoints(topology, 1));
+        Files.createDirectory(dir.root().resolve("lock"));
+        try (Shell shell = new Shell(kv.console(), Settings.of(kv.env).withCluster("demo"))) {
+            assertThatThrownBy(() -> new LocalProcesses(shell).kill(List.of("n1")))
+                    .isInstanceOf(UserException.class)
+                    .hasMessageContaining("lock");
+        }
+    }
+}

@@ -1,0 +1,200 @@
+package kvctl.cli.command.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import kvctl.cluster.local.Launch;
+import kvctl.cluster.local.NodeRun;
+import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.process.Leftover;
+import kvctl.node.topology.Topology;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class UpPlanTest {
+    private static final UpPlan.Wish NOTHING = new UpPlan.Wish(null, null, null, null, null, null);
+
+    @TempDir
+    Path home;
+
+    @Test
+    void withoutAnyWishItIsThreeNodesOnFixedPorts() {
+        UpPlan plan = UpPlan.of(home, NOTHING);
+        assertThat(plan.dir().name()).isEqualTo("demo");
+        assertThat(plan.known()).isFalse();
+        assertThat(plan.topology().nodes()).extracting(Topology.Node::port).containsExactly(7101, 7102, 7103);
+        assertThat(home).isEmptyDirectory();
+    }
+
+    @Test
+    void aClusterThatWasUpKeepsItsPorts() throws IOException {
+        UpPlan first = UpPlan.of(home, new UpPlan.Wish(null, null, 2, 1, 7300, null));
+        first.record(Launch.PLAIN);
+        UpPlan again = UpPlan.of(home, NOTHING);
+        assertThat(again.known()).isTrue();
+        assertThat(again.topology()).isEqualTo(first.topology());
+        UpPlan sameShape = UpPlan.of(home, new UpPlan.Wish(null, null, 2, null, null, null));
+        assertThat(sameShape.topology().nodes().get(1).port()).isEqualTo(7301);
+        assertThat(sameShape.sameAsRecorded()).isTrue();
+        UpPlan moved = UpPlan.of(home, new UpPlan.Wish(null, null, null, null, 7400, null));
+        assertThat(moved.topology().nodes().get(1).port()).isEqualTo(7401);
+        assertThat(moved.sameAsRecorded()).isFalse();
+    }
+
+    @Test
+    void dataOfOtherMembersIsNotUsedForANewShape() throws IOException {
+        UpPlan.of(home, NOTHING).record(Launch.PLAIN);
+        assertThatThrownBy(() -> UpPlan.of(home, new UpPlan.Wish(null, null, 5, null, null, null)))
+                .hasMessageContaining(
+                        "Cluster 'demo' was created with different nodes (n1, n2, n3; now n1, n2, n3, " + "n4, n5)")
+                .satisfies(UpPlanTest::isConfig);
+        assertThat(UpPlan.of(home, new UpPlan.Wish(null, "other", 5, null, null, null))
+                        .known())
+                .isFalse();
+    }
+
+    /** What deletes the data comes last, and says so. */
+    @Test
+    void aNodeMoreIsAnsweredWithWaysThatKeepTheData() throws IOException {
+        String three =
+                "cluster: lab\nnodes: {a: {port: 7201}, b: {port: 7202}, c: {port: 7203}}\ngroups: {g: [a, b, c]}\n";
+        Path file = Files.writeString(home.resolve("my lab.yaml"), three);
+        UpPlan.Wish wish = new UpPlan.Wish(file, null, null, null, null, null);
+        UpPlan first = UpPlan.of(home, wish);
+        first.record(Launch.PLAIN);
+        Files.writeString(file, three.replace("}}", "}, d: {port: 7204}}"));
+        assertThat(hint(wish).lines())
+                .satisfiesExactly(
+                        keep -> assertThat(keep)
+                                .isEqualTo(
+                                        "kvctl cluster up lab starts it unchanged, with its data; then kvctl cluster "
+                                                + "up -f '" + file + "' --apply changes its nodes and groups to "
+                                                + "match the file"),
+                        beside -> assertThat(beside.strip())
+                                .isEqualTo("kvctl cluster up --name lab2 -f '" + file
+                                        + "' starts a new, empty cluster beside it"),
+                        purge -> assertThat(purge.strip())
+                                .startsWith("kvctl cluster down lab --purge deletes all data of 'lab' " + "for good"));
+        first.dir().write("a", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 0));
+        assertThat(hint(wish))
+                .startsWith("it keeps running unchanged: kvctl -c lab status")
+                .contains("so first stop the old one, which keeps its data: kvctl cluster down lab");
+        assertThat(hint(new UpPlan.Wish(null, "lab", 4, null, null, null)))
+                .contains("kvctl cluster up --name lab2 --nodes 4 --groups 1 --base-port 7204 ");
+    }
+
+    /** The file that it began with starts it again, and so does the one that it was brought to. */
+    @Test
+    void aClusterWhoseNodesCameAndWentStartsFromItsFile() throws IOException {
+        String two = "cluster: lab\nnodes: {a: {port: 7201}, b: {port: 7202}}\ngroups: {g: [a, b]}\n";
+        Path file = Files.writeString(home.resolve("lab.yaml"), two);
+        UpPlan.Wish wish = new UpPlan.Wish(file, null, null, null, null, null);
+        UpPlan first = UpPlan.of(home, wish);
+        Topology grown =
+                first.topology().adding(3, "c", "127.0.0.1", 7203).removing(1).adding(4, "a", "127.0.0.1", 7204);
+        new UpPlan(first.dir(), grown, true).record(Launch.PLAIN);
+        Files.writeString(file, two.replace("7202", "7302"));
+        assertThat(UpPlan.of(home, wish).topology().present())
+                .extracting(Topology.Node::address)
+                .containsExactly("127.0.0.1:7302", "127.0.0.1:7203", "127.0.0.1:7204");
+        new UpPlan(first.dir(), grown.removing(4), true).record(Launch.PLAIN);
+
+        String after = "cluster: lab\nnodes: {b: {port: 7402}, c: {port: 7203}}\ngroups: {g: [b, c]}\n";
+        Files.writeString(first.dir().appliedFile(), after);
+        Files.writeString(file, after);
+        assertThat(UpPlan.of(home, wish).topology().present())
+                .extracting(Topology.Node::address)
+                .containsExactly("127.0.0.1:7402", "127.0.0.1:7203");
+    }
+
+    private String hint(UpPlan.Wish wish) {
+        return assertThrows(UserException.class, () -> UpPlan.of(home, wish)).hint();
+    }
+
+    @Test
+    void withoutAnyWishItIsTheCurrentClusterIfThereIsOne() throws IOException {
+        UpPlan.of(home, new UpPlan.Wish(null, "lab", 2, 1, 7300, null)).record(Launch.PLAIN);
+        UpPlan again = UpPlan.of(home, NOTHING);
+        assertThat(again.dir().name()).isEqualTo("lab");
+        assertThat(again.known()).isTrue();
+        assertThat(UpPlan.of(home, new UpPlan.Wish(null, null, 3, null, null, null))
+                        .dir()
+                        .name())
+                .isEqualTo("demo");
+    }
+
+    @Test
+    void theFilesNameHoldsUnlessAnotherIsGiven() throws IOException {
+        Path file = Files.writeString(
+                home.resolve("t.yaml"), "cluster: filed\nnodes: {a: {port: 7201}}\ngroups: {g: [a]}\n");
+        assertThat(UpPlan.of(home, new UpPlan.Wish(file, null, null, null, null, null))
+                        .dir()
+                        .name())
+                .isEqualTo("filed");
+        UpPlan named = UpPlan.of(home, new UpPlan.Wish(file, "mine", null, null, null, null));
+        assertThat(named.dir().name()).isEqualTo("mine");
+        assertThat(named.topology().cluster()).isEqualTo("mine");
+        assertThatThrownBy(() -> UpPlan.of(home, new UpPlan.Wish(file, null, 3, null, null, null)))
+                .satisfies(e -> assertThat(((UserException) e).code()).isEqualTo(ExitCode.USAGE));
+    }
+
+    @Test
+    void mistakesInTheFileAreAllToldAtOnce() throws IOException {
+        Path file = Files.writeString(
+                home.resolve("t.yaml"), "cluster: x\nnodez: {}\nnodes: {a: {prot: 1}}\ngroups: {g: [a]}\n");
+        assertThatThrownBy(() -> UpPlan.of(home, new UpPlan.Wish(file, null, null, null, null, null)))
+                .hasMessageContaining("nodez")
+                .hasMessageContaining("prot")
+                .satisfies(UpPlanTest::isConfig);
+    }
+
+    @Test
+    void aPortInUseNamesItsHolder() throws IOException {
+        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+            UpPlan plan = UpPlan.of(home, new UpPlan.Wish(null, null, 1, 1, socket.getLocalPort(), null));
+            assertThatThrownBy(() -> plan.checkFree(Launch.PLAIN))
+                    .hasMessage(
+                            "Port %d for n1 is in use by pid %d (java).",
+                            socket.getLocalPort(), ProcessHandle.current().pid())
+                    .satisfies(UpPlanTest::isConfig);
+        }
+    }
+
+    @Test
+    void onlyLoopbackIsListenedOn() throws IOException {
+        for (String host : List.of("0.0.0.0", "192.0.2.7")) {
+            Path file = Files.writeString(
+                    home.resolve("t.yaml"),
+                    "cluster: x\nnodes: {a: {port: 7201, host: " + host + "}}\ngroups: {g: [a]}\n");
+            UpPlan plan = UpPlan.of(home, new UpPlan.Wish(file, null, null, null, null, null));
+            assertThatThrownBy(() -> plan.checkFree(Launch.PLAIN))
+                    .hasMessageContaining(host + ":7201")
+                    .satisfies(UpPlanTest::isConfig);
+        }
+    }
+
+    @Test
+    void aNodeProcessIsKnownByItsCommandLine() {
+        String[] command = {
+            "/usr/bin/java", "-Xmx1", "-jar", "/x/kvctl", "node", "run", "--node", "a b", "--data", "/d/x y"
+        };
+        assertThat(Leftover.dataDir(command)).contains(Path.of("/d/x y"));
+        assertThat(Leftover.dataDir(new String[] {"vi", "node", "--data", "/d"}))
+                .isEmpty();
+        assertThat(Leftover.dataDir(new String[] {"kvctl", "node", "run", "--data"}))
+                .isEmpty();
+    }
+
+    private static void isConfig(Throwable e) {
+        assertThat(((UserException) e).code()).isEqualTo(ExitCode.CONFIG);
+    }
+}

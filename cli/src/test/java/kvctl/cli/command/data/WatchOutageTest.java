@@ -1,0 +1,85 @@
+package kvctl.cli.command.data;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.List;
+import kvctl.cli.SimulatedShell;
+import kvctl.client.KvClient;
+import kvctl.cluster.SimulatedCluster;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Checks what {@code kvctl watch} reports when nodes fail while it runs. */
+final class WatchOutageTest {
+    private static final List<String> ALL = List.of("n1", "n2", "n3");
+
+    private SimulatedShell kvctl;
+    private SimulatedCluster cluster;
+
+    @BeforeEach
+    void startCluster(@TempDir Path home) {
+        kvctl = new SimulatedShell(1, 3, home);
+        cluster = kvctl.cluster();
+    }
+
+    @AfterEach
+    void closeShell() {
+        kvctl.close();
+    }
+
+    @Test
+    void deadClusterIsReportedOnceAndFailsTheWatch() {
+        cluster.later(1000, () -> cluster.kill(ALL));
+        SimulatedShell.Ran ran =
+                kvctl.run("watch --timeout 2s --prefix '' --for 20s").fails(4);
+        assertThat(ran.err()).containsOnlyOnce("No node answers").contains("watch --from 0.0.");
+    }
+
+    @Test
+    void outageJustBeforeTheEndFailsTheWatchAndLeavesValidJson() {
+        cluster.later(4900, () -> cluster.kill(ALL));
+        assertThat(kvctl.run("watch --timeout 2s city --for 5s -o json")
+                        .fails(4)
+                        .out())
+                .endsWith("\"position\":\"0\"}\n");
+    }
+
+    @Test
+    void lostQuorumFailsTheWatch() {
+        cluster.later(1000, () -> cluster.kill(List.of("n1", "n2")));
+        assertThat(kvctl.run("watch --timeout 2s city --for 10s").fails(5).err())
+                .contains("no quorum");
+    }
+
+    @Test
+    void failoverIsNotReported() {
+        String leader = cluster.look(ALL, 1000).leader("g1");
+        cluster.later(1000, () -> cluster.kill(List.of(leader)));
+        putLater(5000);
+        SimulatedShell.Ran ran = kvctl.run("watch --timeout 2s city --for 10s").succeeds();
+        assertThat(ran.out()).contains("Delhi");
+        assertThat(ran.err().lines()).hasSize(2);
+    }
+
+    @Test
+    void watchResumesAfterAnOutage() {
+        cluster.later(1000, () -> cluster.kill(ALL));
+        cluster.later(10_000, () -> cluster.start(ALL));
+        putLater(15_000);
+        SimulatedShell.Ran ran = kvctl.run("watch --timeout 2s city --count 1").succeeds();
+        assertThat(ran.out()).contains("Delhi");
+        assertThat(ran.err()).containsSubsequence("No node answers", "The watch has resumed.");
+    }
+
+    private void putLater(long delayMs) {
+        KvClient writer = cluster.client(null, 10_000);
+        cluster.later(
+                delayMs,
+                () -> writer.putAsync(
+                        "city".getBytes(StandardCharsets.UTF_8), "Delhi".getBytes(StandardCharsets.UTF_8)));
+    }
+}

@@ -1,0 +1,191 @@
+package kvctl.cli.command.deploy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.dataformat.yaml.YAMLFactory;
+import io.kubernetes.client.openapi.models.V1PodDisruptionBudget;
+import io.kubernetes.client.openapi.models.V1Service;
+import io.kubernetes.client.openapi.models.V1StatefulSet;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.Build;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What is exported is what the tools of those places take, as far as they are here to be asked. */
+class BundleTest {
+    private static final ObjectMapper YAML = new ObjectMapper(new YAMLFactory());
+    private static final Path EXAMPLES = Path.of("../examples");
+
+    @TempDir
+    Path temp;
+
+    private static Topology topology() {
+        return Topology.read(EXAMPLES.resolve("three-nodes.yaml"));
+    }
+
+    @Test
+    void theExampleForDockerIsWhatIsExported() {
+        Compose.of(topology())
+                .files()
+                .forEach((name, text) ->
+                        assertThat(EXAMPLES.resolve("docker").resolve(name)).hasContent(text));
+    }
+
+    @Test
+    void whereNodesOfOneMachineGoEachHasAHostOfItsOwn() {
+        assertThat(addresses(Compose.of(topology()))).containsExactly("n1 n1:7101", "n2 n2:7102", "n3 n3:7103");
+        assertThat(addresses(Kubernetes.of(topology())))
+                .containsExactly("demo-0 demo-0.demo:7101", "demo-1 demo-1.demo:7101", "demo-2 demo-2.demo:7101");
+        Topology strange = Topology.parse("t", """
+                cluster: 7 Cities
+                nodes: { My_db: { host: db1, port: 80 }, b: { host: db2, port: 80 } }
+                groups: { g: [b] }
+                """.replace("7 Cities", "7.Cities"));
+        assertThat(addresses(Compose.of(strange))).containsExactly("My_db node-1:80", "b b:81");
+        assertThat(addresses(Kubernetes.of(strange)))
+                .containsExactly("kvctl-0 kvctl-0.kvctl:80", "kvctl-1 kvctl-1.kvctl:80");
+        assertThat(addresses(Systemd.of(strange))).containsExactly("My_db db1:80", "b db2:80");
+    }
+
+    @Test
+    void noExportedNodeObeysFaults() {
+        assertThat(topology().nodes()).allMatch(node -> node.settings().faults());
+        for (ExportCommand.Place place : ExportCommand.Place.values()) {
+            String text = place.bundle(topology()).files().get(Bundle.TOPOLOGY);
+            assertThat(Topology.parse(Bundle.TOPOLOGY, text).nodes())
+                    .noneMatch(node -> node.settings().faults());
+        }
+    }
+
+    private static JsonNode compose(String cluster) throws IOException {
+        return YAML.readTree(Compose.of(topology().withCluster(cluster)).files().get("compose.yaml"));
+    }
+
+    @Test
+    void oneServiceBuildsTheImage() throws IOException {
+        assertThat(compose("demo").path("services").findValues("build")).hasSize(1);
+    }
+
+    @Test
+    void clustersOfDifferentNamesShareNoVolumes() throws IOException {
+        List<String> names = new ArrayList<>();
+        for (String cluster : List.of("a-b", "a.b", "a_b", "A-b", "a-b-", "7")) {
+            names.add(compose(cluster).path("name").textValue());
+        }
+        assertThat(names)
+                .startsWith("a-b")
+                .doesNotHaveDuplicates()
+                .allMatch(name -> name.matches("[a-z0-9]+(-[a-z0-9]+)*"));
+    }
+
+    private static JsonNode pod(String manifests) throws IOException {
+        return YAML.readerFor(JsonNode.class).<JsonNode>readValues(manifests).readAll().stream()
+                .filter(each -> each.path("kind").asText().equals("StatefulSet"))
+                .findFirst()
+                .orElseThrow()
+                .at("/spec/template/spec");
+    }
+
+    @Test
+    void aPodSeesNoKeyButItsOwn() throws IOException {
+        JsonNode pod = pod(Kubernetes.of(topology()).files().get("kvctl.yaml"));
+        assertThat(pod.at("/containers/0/volumeMounts"))
+                .filteredOn(mount -> mount.path("name").asText().equals("secrets"))
+                .extracting(mount -> mount.path("subPathExpr").asText())
+                .containsExactly("$(KVCTL_NODE)");
+        assertThat(pod.path("volumes").findValue("items"))
+                .filteredOn(item -> item.path("path").asText().startsWith("demo-1/"))
+                .extracting(item -> item.path("key").asText())
+                .containsExactly("ca.pem", "demo-1.pem", "demo-1-key.pem", "admin.token", "data.token");
+    }
+
+    private static List<String> addresses(Bundle bundle) {
+        return Topology.parse(Bundle.TOPOLOGY, bundle.files().get(Bundle.TOPOLOGY)).nodes().stream()
+                .map(node -> node.name() + " " + node.address())
+                .toList();
+    }
+
+    /** With the models of the official client, which know every field of the API and refuse any other. */
+    @Test
+    void kubernetesKnowsEveryFieldOfItsManifests() throws IOException {
+        List<String> kinds = new ArrayList<>();
+        for (JsonNode each : YAML.readerFor(JsonNode.class)
+                .<JsonNode>readValues(Kubernetes.of(topology()).files().get("kvctl.yaml"))
+                .readAll()) {
+            String json = each.toString();
+            String kind = each.path("kind").asText();
+            kinds.add(kind);
+            switch (kind) {
+                case "Service" -> V1Service.fromJson(json);
+                case "PodDisruptionBudget" -> V1PodDisruptionBudget.fromJson(json);
+                case "StatefulSet" -> V1StatefulSet.fromJson(json);
+                default -> throw new AssertionError(kind);
+            }
+        }
+        assertThat(kinds).containsExactly("Service", "PodDisruptionBudget", "StatefulSet");
+    }
+
+    private String run(String... command) throws IOException, InterruptedException {
+        boolean isHere = Stream.of(System.getenv("PATH").split(":"))
+                .anyMatch(folder -> Files.isExecutable(Path.of(folder, command[0])));
+        assumeTrue(isHere, "not tested: there is no " + command[0] + " here");
+        Process process = new ProcessBuilder(command)
+                .directory(temp.toFile())
+                .redirectErrorStream(true)
+                .start();
+        String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        assertThat(process.waitFor()).as(said).isZero();
+        return said;
+    }
+
+    private void write(Map<String, String> files) throws IOException {
+        for (Map.Entry<String, String> each : files.entrySet()) {
+            Files.writeString(temp.resolve(each.getKey()), each.getValue());
+        }
+    }
+
+    @Test
+    void kubectlAddsTopologyAndSecrets() throws Exception {
+        write(Kubernetes.of(topology()).files());
+        Path certs = Files.createDirectory(temp.resolve("certs"));
+        for (String file : List.of("ca.pem", "admin.token", "data.token")) {
+            Files.writeString(certs.resolve(file), "x");
+        }
+        for (int i = 0; i < 3; i++) {
+            Files.writeString(certs.resolve("demo-" + i + ".pem"), "x");
+            Files.writeString(certs.resolve("demo-" + i + "-key.pem"), "x");
+        }
+        String manifests = run("kubectl", "kustomize", ".");
+        assertThat(manifests).contains("kind: ConfigMap", "kind: Secret", "secretName: demo-secrets-");
+        JsonNode pod = pod(manifests);
+        assertThat(pod.path("volumes").findValuesAsText("key"))
+                .isNotEmpty()
+                .allMatch(key -> manifests.contains("\n  " + key + ": "));
+        assertThat(pod.at("/containers/0/image").asText()).isEqualTo("kvctl:" + Build.THIS.number());
+        assertThat(pod.at("/containers/0/imagePullPolicy").asText()).isEqualTo("IfNotPresent");
+    }
+
+    @Test
+    void systemdFindsNothingWrongWithItsUnit() throws Exception {
+        String unit = Systemd.of(topology()).files().get(Systemd.UNIT);
+        assertThat(unit).contains("/usr/local/bin/kvctl node run");
+        write(Map.of(Systemd.UNIT, unit.replace("/usr/local/bin/kvctl", "/bin/true")));
+        assertThat(run(
+                        "systemd-analyze",
+                        "verify",
+                        "--man=no",
+                        temp.resolve(Systemd.UNIT).toString()))
+                .doesNotContain("kvctl@");
+    }
+}

@@ -1,0 +1,222 @@
+package kvctl.cli.command.importexport;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_16LE;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Map.entry;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.io.StringReader;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Properties;
+import java.util.SplittableRandom;
+import kvctl.text.UserException;
+import org.junit.jupiter.api.Test;
+
+/** Tests the import of {@code .env} and {@code .properties} files. */
+final class ConfigFileImportTest extends ImportFixture {
+    private static final String ENV = """
+            # key value pairs
+            export HOST=db.local
+              PORT = 5432   # a comment
+            EMPTY=
+            ONLY_COMMENT= # nothing
+            COLOR=#fff
+            LIST=a,b;c d=e
+            SINGLE='it is "raw" \\n # $HOME'
+            DOUBLE="Zürich\\t\\"x\\" \\\\ \\$5 \\d" # a comment
+            PEM="one
+
+            two\\nthree \\
+            four"
+            FLAGS=-Da=1 \\
+              -Db=2
+            DIR=C:\\temp\\
+            APP_KEY=base64:YQ==
+            """;
+
+    private static final String PROPERTIES = """
+            ! key value pairs \\
+            db.port = 5432
+            db.url:jdbc\\:h2\\:mem # kept
+            city Z\\u00fcrich
+            a\\ b = "quoted"
+            list = one, \\
+                   two
+            empty
+            """;
+
+    @Test
+    void trailingBackslashDoesNotSwallowAnAssignmentWithAColonInItsName() throws IOException {
+        assertThat(imported(".env", "DIR=C:\\temp\\\nuser:1=Ann\n"))
+                .isEqualTo(Map.of("DIR", "C:\\temp\\", "user:1", "Ann"));
+    }
+
+    @Test
+    void noteExplainsThatThePropertiesFormatOverridesTheSeparator() throws IOException {
+        imported("users.properties", "user:1=Ann\n", "--separator", "=");
+        assertThat(notes).contains("properties format", "--format csv");
+        assertThat(imported("users.properties", "user:1=Ann\n", "--separator", "=", "--format", "csv"))
+                .isEqualTo(Map.of("user:1", "Ann"));
+    }
+
+    @Test
+    void envFileIsReadInEveryEncodingAndLineEnding() throws IOException {
+        Map<String, String> expected = Map.ofEntries(
+                entry("HOST", "db.local"),
+                entry("PORT", "5432"),
+                entry("EMPTY", ""),
+                entry("ONLY_COMMENT", ""),
+                entry("COLOR", "#fff"),
+                entry("LIST", "a,b;c d=e"),
+                entry("SINGLE", "it is \"raw\" \\n # $HOME"),
+                entry("DOUBLE", "Zürich\t\"x\" \\ $5 \\d"),
+                entry("PEM", "one\n\ntwo\nthree four"),
+                entry("FLAGS", "-Da=1   -Db=2"),
+                entry("DIR", "C:\\temp\\"),
+                entry("APP_KEY", "base64:YQ=="));
+        for (String name : List.of(".env", ".env.local", "prod.ENV", "settings.txt", "-")) {
+            assertThat(imported(name, ENV)).as(name).isEqualTo(expected);
+            assertThat(imported(name, ENV, "--separator", "=")).as(name).isEqualTo(expected);
+        }
+        assertThat(imported("-", ENV.replace("\n", "\r"), "--format", "env")).isEqualTo(expected);
+        assertThat(imported(".env", ("\ufeff" + ENV.replace("\n", "\r\n")).getBytes(UTF_16LE)))
+                .isEqualTo(expected);
+    }
+
+    @Test
+    void variablesAreNotExpandedAndANoteSaysSo() throws IOException {
+        assertThat(imported(".env", "A='$B'\nURL=http://${HOST}/\n")).containsEntry("URL", "http://${HOST}/");
+        assertThat(notes).contains("line 2", "not expanded");
+    }
+
+    @Test
+    void malformedEnvFileIsRejectedWithItsLine() throws IOException {
+        assertRejected(".env", "A=1\nB\n", ":2:1: Expected NAME=value");
+        assertRejected(".env", "export A\n", ":1:1: Expected NAME=value");
+        assertRejected(".env", "A=1\nB=\"x\nC=2\n", ":2:3: The quote that begins here is never closed.");
+        assertRejected(".env", "A='it's'\n", ":1:7: Unexpected text after the closing quote");
+        assertRejected(".env", "A=`date`\n", ":1:3: Are the quotes part of the value?");
+        assertRejected(".env", "export A=1 B=2\n", ":1:10: Does this line set several variables?");
+        assertRejected(".env", "A=x&\\\nb=2\n", ":1:3: Does the backslash");
+        assertRejected(".env", "A=1\n\u200bB=2\n", ":2:1: Does U+200B");
+    }
+
+    @Test
+    void propertiesFileIsReadInEveryEncodingAndLineEnding() throws IOException {
+        Map<String, String> expected = Map.of(
+                "db.port", "5432",
+                "db.url", "jdbc:h2:mem # kept",
+                "city", "Zürich",
+                "a b", "\"quoted\"",
+                "list", "one, two",
+                "empty", "");
+        assertThat(imported("app.properties", PROPERTIES)).isEqualTo(expected);
+        assertThat(imported("app.properties", PROPERTIES, "--separator", "=")).isEqualTo(expected);
+        assertThat(imported("-", PROPERTIES.replace("\n", "\r\n"), "--format", "properties"))
+                .isEqualTo(expected);
+        for (var charset : List.of(UTF_8, UTF_16LE, ISO_8859_1)) {
+            assertThat(imported(
+                            "app.properties", PROPERTIES.replace("\\u00fc", "ü").getBytes(charset)))
+                    .isEqualTo(expected);
+        }
+        assertThat(runImport("app.properties", "price=5 €".getBytes("windows-1252")))
+                .isEqualTo(2);
+        assertRejected("app.properties", "a=1\nb=\\u12\n", ":2:1: \\u needs four hexadecimal digits.");
+        assertRejected("app.properties", "a=\\udc80\n", ":1:1: The line has an unpaired surrogate");
+    }
+
+    @Test
+    void propertiesAreReadAsJavaReadsThem() throws IOException {
+        String[] pieces = {
+            "a", "b", "é", "=", ":", " ", "\t", "\f", "#", "!", "\\", "\\", "\\\n", "\n", "\n", "\r\n", "\r", "\"", "n",
+            "\\u0041", "\\u"
+        };
+        int compared = 0;
+        for (long seed = 0; seed < 10_000; seed++) {
+            SplittableRandom random = new SplittableRandom(seed);
+            StringBuilder text = new StringBuilder();
+            for (int i = random.nextInt(25); i >= 0; i--) {
+                text.append(pieces[random.nextInt(pieces.length)]);
+            }
+            // For a lone backslash at the end of the file, Properties invents an empty key.
+            text.append("\n\n");
+            Map<?, ?> expected = readWithJava(text.toString());
+            assertThat(readWithImport(text.toString()))
+                    .as("seed %d: %s", seed, text)
+                    .isEqualTo(expected);
+            compared += expected == null ? 0 : expected.size();
+        }
+        assertThat(compared).isGreaterThan(5_000);
+    }
+
+    /** Returns null if the text is malformed or has an empty key, which cannot be stored. */
+    private static Map<?, ?> readWithJava(String text) throws IOException {
+        Properties properties = new Properties();
+        try {
+            properties.load(new StringReader(text));
+        } catch (IllegalArgumentException e) {
+            return null;
+        }
+        return properties.containsKey("") ? null : new HashMap<>(properties);
+    }
+
+    /** Returns null if the text is rejected. */
+    private static Map<?, ?> readWithImport(String text) throws IOException {
+        Form.Choice choice = Form.Choice.of("properties", null, "x");
+        Map<String, String> read = new HashMap<>();
+        try {
+            Entries entries = Form.read(new Letters("x", new StringReader(text)), choice, new HashSet<>());
+            for (Entry each = entries.next(); each != null; each = entries.next()) {
+                read.put(new String(each.key(), UTF_8), new String(each.value(), UTF_8));
+            }
+        } catch (UserException e) {
+            return null;
+        }
+        return read;
+    }
+
+    @Test
+    void assignmentsAreDetectedWithoutAFileName() throws IOException {
+        assertThat(imported("-", "db.host = localhost\n! note\ndb.port=5432\n"))
+                .isEqualTo(Map.of("db.host", "localhost", "db.port", "5432"));
+        assertThat(imported("-", "NAME='shop'\npath=a\\b # note\n")).isEqualTo(Map.of("NAME", "shop", "path", "a\\b"));
+        assertThat(imported("-", "HOSTS=a,b\nPORT=80\n")).isEqualTo(Map.of("HOSTS", "a,b", "PORT", "80"));
+    }
+
+    @Test
+    void syntaxThatDiffersBetweenTheFormatsIsNotGuessed() throws IOException {
+        for (String line : List.of("a.b=\"x\"", "a.b = x # y", "URL=http\\://x", "a = one \\\n two")) {
+            assertRejected("-", line + "\n", "--format env or --format properties");
+        }
+        assertRejected("-", "HOSTS=a,b\n", "Where does the key end: at = or a comma?");
+        assertRejected("-", "port =80\n", "Is the = part of the value?");
+        for (String line : List.of("export B=2", "b = 2", "b : 2", "b\\ c = 2")) {
+            assertRejected("x", "a 1\n" + line + "\n", ":2:1: Is this a line of a .env or .properties file?");
+        }
+        for (String line : List.of("export B=2", "#B=2", "B=2 # two", "B='2'", "b = 2", "b=c\\:d", "B=\"x\\ny\"")) {
+            assertRejected("x", "A=1\n" + line + "\n", ":2:1: Is this a line of a .env", "--separator", "=");
+        }
+    }
+
+    @Test
+    void otherFormatsAreNotTakenForAssignments() throws IOException {
+        for (String name : List.of("x.env", "x.properties")) {
+            for (String text : List.of("key\tversion\tvalue\na\t7\t1\n", "a 1\n", "{\"key\":\"a\",\"value\":1}")) {
+                assertThat(imported(name, text)).isEqualTo(Map.of("a", "1"));
+            }
+        }
+        assertThat(imported("x.csv", "id=5,Ann\n")).isEqualTo(Map.of("id=5", "Ann"));
+        assertThat(imported("-", "id=5\tAnn\n")).isEqualTo(Map.of("id=5", "Ann"));
+        assertThat(imported("-", "YQ==,1\nYWJj,2\n")).isEqualTo(Map.of("YQ==", "1", "YWJj", "2"));
+        assertThat(imported("-", "a 1\nsum =1+2\n")).isEqualTo(Map.of("a", "1", "sum", "=1+2"));
+        assertThat(imported("-", "my dir=C:\\temp\n  \nb=\"5\"\" pipe\"\n", "--separator", "="))
+                .isEqualTo(Map.of("my dir", "C:\\temp", "b", "5\" pipe"));
+        assertThat(imported("x.env", "export A='1'\n", "--format", "csv", "--separator", "="))
+                .isEqualTo(Map.of("export A", "'1'"));
+    }
+}

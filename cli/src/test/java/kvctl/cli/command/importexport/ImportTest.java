@@ -1,0 +1,546 @@
+package kvctl.cli.command.importexport;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_16BE;
+import static java.nio.charset.StandardCharsets.UTF_16LE;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.StringReader;
+import java.nio.charset.Charset;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Base64;
+import java.util.HashSet;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.zip.GZIPOutputStream;
+import kvctl.cli.AtFakeNode;
+import kvctl.cli.FakeNode;
+import kvctl.text.UserException;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Test;
+
+/** Files as people and programs save them: what is in them arrives, or the message says which line is why not. */
+final class ImportTest extends AtFakeNode {
+
+    private void anotherNode() throws IOException {
+        node.close();
+        node = new FakeNode();
+        connect();
+    }
+
+    private Path file(String name, String text) throws IOException {
+        return Files.writeString(dir.resolve(name), text);
+    }
+
+    /** All of these say the same. */
+    private static final List<String> TABLES = List.of(
+            "key,value\ncity,\"Zürich, CH\"\nsize,\"5\"\" pipe\"\n",
+            "\"key\",\"value\"\n\"city\",\"Zürich, CH\"\n\"size\",\"5\"\" pipe\"\n",
+            "Key;Value\ncity;Zürich, CH\nsize;\"5\"\" pipe\"\n",
+            "sep=;\nkey;value;\ncity;Zürich, CH;\nsize;\"5\"\" pipe\";\n;;\n",
+            "VALUE\tid\tKEY\nZürich, CH\t1\tcity\n\"5\"\" pipe\"\t2\tsize\n",
+            "key|value\n\ncity|Zürich, CH\nsize|\"5\"\" pipe\"",
+            "key, value\ncity , \"Zürich, CH\"\nsize, \"5\"\" pipe\"\n",
+            "key\tversion\tvalue\ncity\t7\tZürich, CH\nsize\t8\t5\" pipe\n",
+            "key value\n\ncity   Zürich, CH\n# a comment\n  size 5\" pipe\n",
+            "{\"key\":\"city\",\"value\":\"Zürich, CH\"}\n{\"key\":\"size\",\"value\":\"5\\\" pipe\"}\n",
+            "[\n  {\"Key\": \"city\", \"Value\": \"Z\\u00fcrich, CH\"},\n  {\"value\": \"5\\\" pipe\", \"key\": \"size\"}\n]",
+            "{\"schema\":\"kvctl/scan/1\",\"rows\":[{\"key\":\"city\",\"version\":1,\"value\":\"Zürich, CH\"},"
+                    + "{\"key\":\"size\",\"version\":2,\"value\":\"5\\\" pipe\"}],\"more\":false}\n");
+
+    @Test
+    void tablesArriveHoweverTheyWereSaved() throws IOException {
+        for (String table : TABLES) {
+            for (String lines : new String[] {table, table.replace("\n", "\r\n"), table.replace("\n", "\r")}) {
+                for (String marked : new String[] {lines, "\ufeff" + lines}) {
+                    for (Charset charset : new Charset[] {UTF_8, UTF_16LE, UTF_16BE}) {
+                        Path file = dir.resolve("saved");
+                        Files.write(file, marked.getBytes(charset));
+                        kv.run("delete", "city", "size");
+                        assertThat(kv.run("import", file.toString()))
+                                .as("%s: %s", table, kv.err())
+                                .isZero();
+                        assertThat(kv.err()).endsWith("2 keys written.\n");
+                        kv.run("get", "city", "size");
+                        assertThat(kv.out()).as(table).isEqualTo("Zürich, CH\n5\" pipe\n");
+                    }
+                }
+            }
+        }
+    }
+
+    /** With other line ends it is still ours; only a cell in quotes is the spreadsheet's. */
+    @Test
+    void whatWasExportedIsReadAlsoWithOtherLineEnds() throws IOException {
+        assertThat(kv.run(
+                        "import",
+                        file("all.tsv", "key\tversion\tvalue\r\nlines\t1\tone\\ntwo\r\n")
+                                .toString()))
+                .as(kv.err())
+                .isZero();
+        kv.run("get", "lines");
+        assertThat(kv.out()).isEqualTo("one\ntwo");
+        kv.run(
+                "import",
+                file("saved.txt", "key\tversion\tvalue\r\ncity\t1\t\"Z\u00fcrich, CH\"\r\n")
+                        .toString());
+        kv.run("get", "city");
+        assertThat(kv.out()).as("perhaps asked back, but never with the quotes").doesNotContain("\"");
+    }
+
+    @Test
+    void withoutAHeaderTheSeparatorMustBeClear() throws IOException {
+        for (String text : List.of(
+                "a,1\nb,2 3\n", "a;1\nb;2 3\n", "a\t1\nb\t2 3\n", "a 1\nb 2 3\n", "a|1\nb|2 3\n", "a, 1\nb, 2 3\n")) {
+            assertThat(kv.run("import", file("x", text).toString()))
+                    .as(kv.err())
+                    .isZero();
+            kv.run("get", "a", "b");
+            assertThat(kv.out()).as(text).isEqualTo("1\n2 3\n");
+        }
+        assertThat(kv.run("import", file("x.csv", "a,New Delhi\n").toString())).isZero();
+        assertThat(kv.err()).isEqualTo("There is no header, so the first line was read as data.\n1 key written.\n");
+        refused("a,New Delhi\n", "1:1: Where does the key end: at a comma or a blank?");
+        refused("a;1,5\n", "1:1: Where does the key end: at a comma or a semicolon?");
+        refused("a\n", "1:1: Nothing separates the key from its value here.");
+        refused("1,Alice,Delhi\n", "1:1: The line has 3 cells. Which ones are the key and its value?");
+        refused("key,city\na,Delhi\n", "1:1: Is this a header? It has no column 'value'.");
+        assertThat(kv.run("import", file("x", "a;1,5\n").toString(), "--separator", ";"))
+                .isZero();
+        kv.run("get", "a");
+        assertThat(kv.out()).isEqualTo("1,5");
+    }
+
+    /** Of each of these somebody would be surprised, whichever way it was read. */
+    @Test
+    void whatCouldMeanTwoThingsIsAskedBack() throws IOException {
+        refused("a 1\nput b 2\n", "2:1: Is 'put' a command or a key?");
+        refused("a 1\nPORT=8080 now\n", "2:1: Does the key end at the = or at the blank?");
+        refused("city: Delhi\n", "1:1: Is the colon part of the key?");
+        refused("city 'New Delhi'\n", "1:1: Are the quotes part of the value?");
+        refused("key,value\na,'x'\n", "2:3: Does ' belong to the text?");
+        refused("key,value\na,\u201cx\u201d\n", "2:3: Does \u201c (U+201C) belong to the text?");
+        refused("key,value\n# a note,x\n", "2:1: Is this a comment?");
+        refused("key\tvalue\npath\tC:\\new\n", "2:6: Is this backslash a plain character");
+        refused("key\tvalue\na\t\"x\"\n", "2:3: Are the quotes part of the text?");
+
+        assertThat(kv.run("import", file("x", "PORT=8080\nHOST=a b\n").toString(), "--separator", "="))
+                .isZero();
+        assertThat(kv.run("import", file("x", "key\tvalue\npath\tC:\\new\n").toString(), "--separator", "tab"))
+                .isZero();
+        assertThat(kv.run("import", file("x", "set 'x'\n").toString(), "--format", "lines"))
+                .isZero();
+        kv.run("get", "PORT", "HOST", "path", "set");
+        assertThat(kv.out()).isEqualTo("8080\na b\nC:\\new\n'x'\n");
+    }
+
+    /** On slides, in mails and on terminals more stands beside the text. */
+    @Test
+    void whatWasCopiedAlongIsNoKey() throws IOException {
+        refused("$ kvctl put a Delhi\n", "1:1: Is '$' the prompt of a terminal, or a key?");
+        refused("a 1\nann@home:~$ kvctl put b 2\n", "2:1: Is 'ann@home:~$' the prompt of a terminal");
+        refused("1. a Delhi\n2. b Agra\n", "1:1: Is '1.' a key, or a mark in front of the line");
+        refused("\u2022 a Delhi\n", "1:1: Is '\u2022' a key");
+        refused("> a Delhi\n", "1:1: Is '>' a key");
+        refused("# Cities\n\n| city | color |\n|---|---|\n", "3:1: Is this a row of a table?");
+        refused("> key,value\n> a,Delhi\n", "1:1: Is '>' a key");
+        refused("\u200ba Delhi\n", "1:1: Does U+200B (zero width space) belong to the key? It is invisible.");
+        refused("a 1\nb Delhi\u00a0\n", "2:8: Does U+00A0 (no-break space) belong to the value?");
+        refused("a Delhi\u000bb Agra\n", "1:8: Does U+000B (line tabulation) belong to the value?");
+        refused("key,value\na\u00a0,Delhi\n", "2:2: Does U+00A0 (no-break space) belong to the key?");
+        refused("a \u201cNew Delhi\u201d\n", "1:1: Are the quotes part of the value?");
+        refused("\u2018a\u2019 Delhi\n", "1:1: Are the quotes part of the key?");
+        refused("KEY   VERSION  VALUE\na     1        Delhi\n", "1:1: Are these column names?");
+        kv.run("keys");
+        assertThat(kv.out()).isEmpty();
+        assertThat(kv.run("import", file("x", "1. \u201cx\u201d\u00a0\n").toString(), "--format", "lines"))
+                .isZero();
+        kv.run("get", "1.");
+        assertThat(kv.out()).isEqualTo("\u201cx\u201d\u00a0");
+    }
+
+    @Test
+    void tablesThatAreDrawnAreRead() throws IOException {
+        for (String text : List.of(
+                "| key | value |\n|---|---|\n| a | 5\" \\| x |\n| b | |\n",
+                "|key|value|\n|:-|-:|\n| a | 5\" \\| x |\n| b |  |\n",
+                "```\n key | value\n-----+------\n a   | 5\" \\| x\n b   |\n```\n",
+                "+-----+--------+\n| key | value  |\n+-----+--------+\n| a   | 5\" \\| x |\n| b   |        |\n+-----+--------+\n")) {
+            kv.run("delete", "a", "b");
+            assertThat(kv.run("import", file("x", text).toString()))
+                    .as("%s: %s", text, kv.err())
+                    .isZero();
+            assertThat(kv.err()).isEqualTo("2 keys written.\n");
+            kv.run("get", "a", "b");
+            assertThat(kv.out()).as(text).isEqualTo("5\" | x\n\n");
+        }
+        refused(
+                "| city | color |\n|---|---|\n| a | b |\n",
+                "1:1: The line has 2 cells. Which ones are the key and its value?");
+        refused("| key | value |\n|---|---|\n| a | `b` |\n", "3:7: Does ` belong to the text?");
+    }
+
+    /** What separates on the screen separates, or is named. */
+    @Test
+    void noMessageContradictsTheScreen() throws IOException {
+        for (String text : List.of(
+                "a\u00a0New Delhi\n",
+                "a\u2003New Delhi\n",
+                "a \u00a0New Delhi\n",
+                "key\u00a0value\na New Delhi\n",
+                "key,\u00a0value\na,\u00a0New Delhi\n",
+                "```\na New Delhi\n```\n",
+                "\n```csv\nkey,value\na,New Delhi\n```\n",
+                "```json\n{\n\u00a0\"key\": \"a\", \"value\": \"New Delhi\"}\n```\n")) {
+            kv.run("delete", "a");
+            assertThat(kv.run("import", file("x", text).toString()))
+                    .as("%s: %s", text, kv.err())
+                    .isZero();
+            assertThat(kv.err()).endsWith("1 key written.\n");
+            kv.run("get", "a");
+            assertThat(kv.out()).as(text).isEqualTo("New Delhi");
+        }
+        refused("a\uff0cDelhi\n", "1:2: \uff0c (U+FF0C) has no meaning here: type , instead.");
+        refused("a\uff0cNew Delhi\n", "1:2: \uff0c (U+FF0C) has no meaning here");
+        refused("key\uff0cvalue\na\uff0cDelhi\n", "1:4: \uff0c (U+FF0C) has no meaning here");
+        refused("key,value\na\uff0cDelhi\n", "2:2: \uff0c (U+FF0C) has no meaning here");
+        assertThat(kv.run("import", file("x", "a 5\u00a0km\nb 6\u00a0km\n").toString()))
+                .isZero();
+        assertThat(kv.err())
+                .isEqualTo("The value in line 1 contains U+00A0 (no-break space), which was kept.\n2 keys written.\n");
+        refused(
+                "key,value\na,\"x\u201d\n",
+                "2:3: The quote that begins here is never closed. \u201d (U+201D) does not close it.");
+        refused("{\"key\u201d: 1}\n", "1:2: The quote that begins here is not closed on its line. \u201d (U+201D)");
+        refused("a 1\nb\uff1a2\n", "2:2: \uff1a (U+FF1A) has no meaning here: type : instead.");
+    }
+
+    @Test
+    void aMistakeNamesItsLineAndNothingIsWritten() throws IOException {
+        refused("key,value\na,1\nb\n", "3:1: The line has no value: the key is not followed by a comma.");
+        refused("key,value\na,1\nb,2,3\n", "3:1: The line has 3 cells where 2 are expected.");
+        refused("key,value\na,1\n,2\n", "3:1: A key cannot be empty.");
+        refused("key,value\na,\"1\nb,2\n", "2:3: The quote that begins here is never closed.");
+        refused("key,value\na,\"1\nb,\"2\"\n", "3:4: The quote that closes the one in line 2 is followed by 2.");
+        refused("key,value\na, \"1\"\n", "2:3: A quote must follow the separator directly.");
+        refused("key,value,key\n", "1:1: The header has two columns 'key'.");
+        refused("key,value\n" + "k".repeat(1025) + ",2\n", "2:1: Key has 1025 bytes; limit is 1024.");
+        refused("key,value\na,base64:?\n", "2:1: This is marked as base64, but it is not valid base64.");
+        refused("key\tversion\tvalue\na\t1\t\\d\n", "2:5: A backslash before d has no meaning");
+        refused("a 1\nb\n", "2:1: There is no value after the key.");
+        refused("{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\"}\n", "2:1: The object has no field 'value'.");
+        refused("{\"city\":\"Delhi\"}", "1:1: The object has no field 'key', only city.");
+        refused("{\"key\":\"a\",\"value\":null}", "1:12: The value is null, which can't be stored.");
+        refused("{\"key\":\"a\",\"value\":x}", "1:20: Expected a value; text needs double quotes.");
+        refused("{'key':'a'}", "1:2: Expected text in double quotes, not '.");
+        refused("{\"key\":\"a\",\"value\":\"\\ud800\"}", "1:20: The text has half a character");
+        refused("[{\"key\":\"a\",\"value\":\"1\"},", "1:1: The array that begins here is never closed.");
+        refused("{\"key\":\"a\",\"value\":\"1", "1:20: The quote that begins here is not closed on its line.");
+        Path latin = dir.resolve("latin.csv");
+        Files.write(latin, "key,value\ncity,Zürich\n".getBytes(ISO_8859_1));
+        refused(latin, "2:7: The byte 0xFC is not UTF-8: save the text as UTF-8.");
+        ByteArrayOutputStream packed = new ByteArrayOutputStream();
+        try (GZIPOutputStream out = new GZIPOutputStream(packed)) {
+            out.write("a 1\n".getBytes(UTF_8));
+        }
+        Path gzip = dir.resolve("x.gz");
+        Files.write(gzip, packed.toByteArray());
+        refused(gzip, "1:1: This file is compressed: unpack it first, with gunzip.");
+        assertThat(kv.run("import", dir.resolve("none").toString())).isEqualTo(2);
+        assertThat(kv.err()).isEqualTo("Cannot read " + dir.resolve("none") + ": there is no such file or folder.\n");
+        assertThat(kv.run("import", dir.toString())).isEqualTo(2);
+        assertThat(kv.err()).isEqualTo("Cannot read " + dir + ": it is a folder.\n");
+        kv.run("keys");
+        assertThat(kv.out()).isEmpty();
+    }
+
+    private void refused(String text, String message) throws IOException {
+        refused(file("bad", text), message);
+    }
+
+    private void refused(Path file, String message) {
+        assertThat(kv.run("import", file.toString())).as(message).isEqualTo(2);
+        assertThat(kv.err()).startsWith(file + ":" + message);
+    }
+
+    @Test
+    void whatIsLeftOutIsTold() throws IOException {
+        assertThat(kv.run(
+                        "import",
+                        file("x", "key,value,age\na,1,5\nb,2,6\na,3,7\n").toString()))
+                .isZero();
+        assertThat(kv.err()).isEqualTo("""
+                Only key and value were read, not 'age'.
+                Key 'a' is in line 2 and again in line 4: if a key occurs several times, its last value counts.
+                3 keys written.
+                """);
+        kv.run("get", "a");
+        assertThat(kv.out()).isEqualTo("3");
+        assertThat(kv.run("import", file("x", "key,value\nc ,1\n d,2\n").toString()))
+                .isZero();
+        assertThat(kv.err()).isEqualTo("The blanks around the key in line 2 are part of it.\n2 keys written.\n");
+        assertThat(kv.run("import", file("x", "").toString())).isZero();
+        assertThat(kv.err()).isEqualTo("0 keys written.\n");
+    }
+
+    /** Files of {@code consul kv export}, Consul's HTTP API and {@code etcdctl get --prefix / -w json}. */
+    private static final List<String> OTHER_STORES = List.of(
+            "[\n\t{\n\t\t\"key\": \"/city\",\n\t\t\"flags\": 0,\n\t\t\"value\": \"QWdyYQ==\"\n\t},\n"
+                    + "\t{\"key\": \"/none\", \"flags\": 0, \"value\": \"\"}]",
+            "[{\"LockIndex\":0,\"Key\":\"/none\",\"Flags\":0,\"Value\":\"\",\"CreateIndex\":9},"
+                    + "{\"LockIndex\":0,\"Key\":\"/city\",\"Flags\":0,\"Value\":\"QWdyYQ==\",\"CreateIndex\":7}]",
+            "{\"header\":{\"revision\":5},\"kvs\":[{\"key\":\"L2NpdHk=\",\"version\":1,\"value\":\"QWdyYQ==\"},"
+                    + "{\"key\":\"L25vbmU=\",\"mod_revision\":3,\"value\":\"\"}],\"count\":2}");
+
+    @Test
+    void exportsOfOtherStoresAreDecoded() throws IOException {
+        for (String export : OTHER_STORES) {
+            anotherNode();
+            assertThat(kv.run("import", file("export.json", export).toString()))
+                    .as(kv.err())
+                    .isZero();
+            assertThat(kv.err())
+                    .contains(" decoded from base64, as ")
+                    .doesNotContain("Only")
+                    .endsWith("2 keys written.\n");
+            kv.run("get", "/city", "/none");
+            assertThat(kv.out()).as(export).isEqualTo("Agra\n\n");
+        }
+        String text = "{\"key\":\"a\",\"flags\":0,\"value\":\"Delhi\"}\n{\"key\":\"b\",\"flags\":0,\"value\":\"Agra\"}";
+        assertThat(kv.run("import", file("texts.json", text).toString())).isZero();
+        kv.run("get", "a", "b");
+        assertThat(kv.out()).as("texts that are none of Consul's").isEqualTo("Delhi\nAgra\n");
+        for (String word : List.of(
+                "{\"key\":\"a\",\"flags\":1,\"value\":\"Pune\"}",
+                "[{\"key\":\"a\",\"flags\":1,\"country\":\"in\",\"value\":\"Pune\"}]")) {
+            assertThat(kv.run("import", file("word.json", word).toString())).isZero();
+            kv.run("get", "a");
+            assertThat(kv.out()).as("could be base64: %s", word).isEqualTo("Pune");
+        }
+    }
+
+    @Test
+    void exportsOfOtherStoresThatCanMeanTwoThingsAreRefused() throws IOException {
+        String mixed = OTHER_STORES.get(0).replace("\"value\": \"\"", "\"value\": \"Delhi\"");
+        assertThat(kv.run("import", file("mixed.json", mixed).toString())).isEqualTo(2);
+        assertThat(kv.err())
+                .contains("mixed.json:7:2: The value is not valid base64", "jq -c '.[] | {key: .key, value: .value}'");
+        mixed = OTHER_STORES
+                .get(1)
+                .replace("\"Value\":\"\"", "\"Value\":\"QWdyYQ==\"")
+                .replace("QWdyYQ==\",\"CreateIndex\":7", "Delhi\",\"CreateIndex\":7");
+        assertThat(kv.run("import", file("mixed.json", mixed).toString())).isEqualTo(2);
+        assertThat(kv.err()).contains("jq -c '.[] | {key: .Key, value: .Value}'");
+        String keysOnly = OTHER_STORES.get(2).replace(",\"value\":\"\"", "");
+        assertThat(kv.run("import", file("keys.json", keysOnly).toString())).isEqualTo(2);
+        assertThat(kv.err()).contains("no field 'value'", "jq -c '.kvs[] | {key_base64: .key");
+        assertThat(kv.run(
+                        "import",
+                        file("empty.json", "{\"header\":{\"revision\":5}}").toString()))
+                .isEqualTo(2);
+        assertThat(kv.err()).doesNotContain("jq");
+    }
+
+    @Test
+    void valuesThatAreNoTextsInJsonAreStoredAsTheyAreWritten() throws IOException {
+        String text = "{\"key\":\"a\",\"value\":12345678901234567890.10}{\"key\":\"b\",\"value\":{\"x\": [1, \"}\"]}}";
+        assertThat(kv.run("import", file("x", text).toString())).as(kv.err()).isZero();
+        kv.run("get", "a", "b");
+        assertThat(kv.out()).isEqualTo("12345678901234567890.10\n{\"x\": [1, \"}\"]}\n");
+    }
+
+    @Test
+    void standardInputIsReadAsItComes() throws IOException {
+        kv.input("a 1\nb 2\n");
+        assertThat(kv.run("import", "-")).isZero();
+        assertThat(kv.err()).isEqualTo("2 keys written.\n");
+        assertThat(kv.run("import", "--dry-run")).isZero();
+        assertThat(kv.err()).isEqualTo("2 keys can be written.\n");
+        assertThat(kv.run("import", "-", "-o", "json")).isZero();
+        assertThat(kv.out()).isEqualTo("{\"schema\":\"kvctl/import/1\",\"keys\":2,\"written\":true}\n");
+        kv.input("a 3\nb\n");
+        assertThat(kv.run("import")).isEqualTo(2);
+        assertThat(kv.err())
+                .startsWith("stdin:2:1: There is no value after the key.")
+                .contains("everything before that line was written");
+        kv.run("get", "a");
+        assertThat(kv.out()).isEqualTo("3");
+        kv.input("import\n");
+        assertThat(kv.run()).isEqualTo(2);
+        kv.onTerminal();
+        assertThat(kv.run("import")).isEqualTo(2);
+        assertThat(kv.err()).startsWith("'import' needs FILE; - is standard input.\n");
+    }
+
+    @Test
+    void aClusterThatFailsIsToldWithTheLine() throws IOException {
+        node.mood(FakeNode.Mood.LEADERLESS);
+        String words = "import '" + file("x", "a 1\nb 2\n") + "' --timeout 300ms";
+        Awaitility.await() // It is asked again and again: one try may be under way when the time is over.
+                .untilAsserted(() -> assertThat(kv.runConnected(words)).isEqualTo(5));
+        assertThat(kv.err()).contains(": Shard ").doesNotContain("written");
+    }
+
+    /** Whatever the bytes are. */
+    @Test
+    void whatIsExportedComesBack() throws IOException {
+        StringBuilder rows = new StringBuilder();
+        byte[] all = new byte[256];
+        for (int i = 0; i < 256; i++) {
+            all[i] = (byte) i;
+            rows.append(row(new byte[] {'k', (byte) i}, new byte[] {(byte) i})); // Alone, and between others.
+            rows.append(row(new byte[] {(byte) i}, new byte[] {'a', (byte) i, 'b'}));
+        }
+        rows.append(row("all".getBytes(UTF_8), all));
+        for (String odd : List.of(
+                "",
+                "base64:YQ==",
+                "base64:",
+                "\"x\"",
+                "\"\"",
+                "'x'",
+                "# x",
+                "\\t",
+                "a,b",
+                " x ",
+                "\u2028",
+                "é\u0085",
+                "\ufeff",
+                "\u201cx\u201d",
+                "x\u00a0",
+                "\u200bx",
+                "```",
+                "|--|--|",
+                "1. x")) {
+            rows.append(row(("odd " + odd).getBytes(UTF_8), odd.getBytes(UTF_8)));
+        }
+        kv.input(rows.toString());
+        assertThat(kv.run("import", "-")).as(kv.err()).isZero();
+        String before = values();
+        assertThat(before.lines()).hasSize(532);
+        for (List<String> format :
+                List.of(List.<String>of(), List.of("-o", "csv"), List.of("-o", "ndjson"), List.of("-o", "json"))) {
+            String[] words = new String[format.size() + 1];
+            words[0] = "export";
+            System.arraycopy(format.toArray(), 0, words, 1, format.size());
+            assertThat(kv.run(words)).isZero();
+            Path file = dir.resolve("export");
+            Files.write(file, kv.outBytes.toByteArray());
+            anotherNode();
+            assertThat(kv.run("import", file.toString()))
+                    .as("%s: %s", format, kv.err())
+                    .isZero();
+            assertThat(kv.err()).endsWith("532 keys written.\n");
+            assertThat(values()).as(format.toString()).isEqualTo(before);
+        }
+        assertThat(kv.run("export", "-o", "table")).isEqualTo(2);
+    }
+
+    @Test
+    void aPrefixThatLooksLikeAFileIsToldFromOne() {
+        kv.run("put", "a.b", "1");
+        assertThat(kv.run("export", "all.tsv")).isZero();
+        assertThat(kv.out()).isEqualTo("key\tversion\tvalue\n");
+        assertThat(kv.err())
+                .startsWith("No key begins with 'all.tsv'. To write a file: kvctl")
+                .endsWith(" export --out all.tsv\n");
+        for (String prefix : List.of("a.b", "user:", "")) {
+            assertThat(kv.run("export", prefix)).isZero();
+            assertThat(kv.err()).isEmpty();
+        }
+    }
+
+    @Test
+    void aFileIsWrittenWholeOrNotAtAll() throws IOException {
+        kv.run("put", "a", "x,y");
+        Path file = dir.resolve("all.csv");
+        assertThat(kv.run("export", "--out", file.toString())).as(kv.err()).isZero();
+        assertThat(kv.out()).isEmpty();
+        assertThat(kv.err()).isEqualTo("1 key written to " + file + ".\n");
+        String whole = Files.readString(file);
+        assertThat(whole).startsWith("key,version,value\na,").endsWith(",\"x,y\"\n");
+        node.mood(FakeNode.Mood.LEADERLESS);
+        assertThat(kv.run("export", "--out", file.toString(), "--timeout", "3s"))
+                .isEqualTo(5);
+        assertThat(file).hasContent(whole);
+        assertThat(dir.toFile().list()).containsExactly("all.csv");
+        for (String format : List.of("tsv", "json")) {
+            assertThat(kv.run("export", "-o", format, "--timeout", "3s")).isEqualTo(5);
+            assertThat(kv.out()).isEmpty();
+        }
+        assertThat(kv.run("export", "--out", dir.resolve("none/x").toString())).isEqualTo(13);
+        assertThat(kv.err()).startsWith("Cannot write " + dir.resolve("none/x") + ": ");
+    }
+
+    private static String row(byte[] key, byte[] value) {
+        Base64.Encoder base64 = Base64.getEncoder();
+        return "{\"key_base64\":\"" + base64.encodeToString(key) + "\",\"value_base64\":\""
+                + base64.encodeToString(value) + "\"}\n";
+    }
+
+    private String values() {
+        assertThat(kv.run("export", "-o", "ndjson")).isZero();
+        return kv.out().replaceAll("\"version\":\\d+,", "");
+    }
+
+    /** Whatever is in a file: it is read or refused with a place. */
+    @Test
+    void anyTextIsReadOrRefused() throws IOException {
+        String[] pieces = {
+            "key",
+            "value",
+            "version",
+            "a",
+            "1",
+            ",",
+            ";",
+            "\t",
+            " ",
+            "|",
+            "\n",
+            "\r\n",
+            "\"",
+            "'",
+            "\\",
+            "\\x",
+            "{",
+            "}",
+            "[",
+            "]",
+            ":",
+            "#",
+            "=",
+            "\"key\":",
+            "\"value\":",
+            "\"rows\":",
+            "base64:",
+            "null",
+            "\u0000",
+            "é"
+        };
+        int read = 0;
+        for (long seed = 0; seed < 50_000; seed++) {
+            SplittableRandom random = new SplittableRandom(seed);
+            StringBuilder text = new StringBuilder();
+            for (int i = random.nextInt(20); i >= 0; i--) {
+                text.append(pieces[random.nextInt(pieces.length)]);
+            }
+            String format = random.nextInt(3) > 0 ? null : Form.FORMATS.get(random.nextInt(Form.FORMATS.size()));
+            Form.Choice choice = Form.Choice.of(format, null, "x");
+            try {
+                Entries entries =
+                        Form.read(new Letters("x", new StringReader(text.toString())), choice, new HashSet<>());
+                while (entries.next() != null) {
+                    read++;
+                }
+            } catch (UserException e) {
+                assertThat(e.getMessage()).as("seed %d: %s", seed, text).matches("(?s)x:\\d+:\\d+: .*[.?]");
+            }
+        }
+        assertThat(read).isGreaterThan(1_000);
+    }
+}

@@ -1,0 +1,60 @@
+package kvctl.cli.command.importexport;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import kvctl.cli.AtFakeNode;
+import kvctl.cli.core.options.ResultFile;
+import kvctl.cli.core.output.WholeFile;
+import org.junit.jupiter.api.Test;
+
+/** Tests that output files are written through symbolic links. */
+final class SymbolicLinkTest extends AtFakeNode {
+    private Path link(String name, String target) throws IOException {
+        return Files.createSymbolicLink(dir.resolve(name), Path.of(target));
+    }
+
+    @Test
+    void exportFollowsAChainOfRelativeLinksToAMissingFile() throws IOException {
+        Files.createDirectories(dir.resolve("disk/deep"));
+        link("alias", "disk/deep");
+        link("disk/deep/second", "../target");
+        Path first = link("all.csv", "alias/second");
+        assertThat(kv.run("export", "--out", first.toString())).isZero();
+        assertThat(first).isSymbolicLink();
+        assertThat(dir.resolve("disk/target")).hasContent("key,version,value\n");
+    }
+
+    @Test
+    void targetIsReplacedOnlyWhenTheNewFileIsComplete() throws IOException {
+        Path target =
+                Files.writeString(Files.createDirectory(dir.resolve("disk")).resolve("backup"), "old");
+        Path link = link("backup", target.toString());
+        try (WholeFile file = WholeFile.to(link)) {
+            file.write('x');
+            assertThat(target).hasContent("old");
+            assertThat(target.getParent()).isDirectoryContaining("glob:**.part");
+            file.end();
+        }
+        assertThat(link).isSymbolicLink();
+        assertThat(target).hasContent("x");
+    }
+
+    @Test
+    void loopOfLinksIsAnError() throws IOException {
+        Path loop = link("loop", "loop");
+        assertThat(kv.run("export", "--out", loop.toString())).isEqualTo(13);
+        assertThat(kv.err()).contains("symbolic links");
+        assertThat(loop).isSymbolicLink();
+    }
+
+    @Test
+    void checkOfAReportFileKeepsADanglingLink() throws IOException {
+        Path link = link("report.html", "missing.html");
+        ResultFile.tryOut(link);
+        assertThat(link).isSymbolicLink();
+        assertThat(dir.resolve("missing.html")).doesNotExist();
+    }
+}

@@ -1,0 +1,60 @@
+package kvctl.cli.command.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import kvctl.cli.TestConsole;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.NodeRun;
+import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.local.Recorded;
+import kvctl.node.topology.Topology;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The sentences about nodes that have no process to act on. */
+class ProcessCommandTest {
+    private final TestConsole kv = new TestConsole();
+    private ClusterDir dir;
+
+    @BeforeEach
+    void recordACluster(@TempDir Path home) throws IOException {
+        dir = ClusterDir.of(home, "two");
+        Recorded.write(dir, Topology.parse("t", """
+                cluster: two
+                nodes: { n1: { port: 7801 }, n2: { port: 7802 } }
+                groups: { g1: [n1, n2] }
+                """));
+        dir.write(Recorded.endpoints(Recorded.read(dir), 1));
+        kv.env.put("KVCTL_HOME", home.toString());
+    }
+
+    @Test
+    void aNodeHasDied() throws IOException {
+        dies("n1");
+        assertThat(said("kill", "n1")).isEqualTo("Nothing to kill: n1 has died.\n");
+        assertThat(said("pause", "n1")).startsWith("n1 has died: nothing to pause.");
+        assertThat(said("kill", "all")).isEqualTo("Nothing to kill: n1 died, n2 never started.\n");
+        dies("n2");
+        assertThat(said("kill", "all")).isEqualTo("Nothing to kill: all nodes have died.\n");
+    }
+
+    @Test
+    void aNodeWasNeverStarted() {
+        assertThat(said("stop", "n1")).isEqualTo("Nothing to stop: n1 was never started.\n");
+        assertThat(said("pause", "n1")).startsWith("n1 was never started: nothing to pause.");
+        assertThat(said("stop", "all")).isEqualTo("Nothing to stop: all nodes were never started.\n");
+    }
+
+    private void dies(String node) throws IOException {
+        ProcessRef gone = new ProcessRef(999_999_999, 0, ProcessRef.self().born());
+        dir.write(node, new NodeRun(gone, NodeRun.State.RUNNING, 0));
+    }
+
+    private String said(String... words) {
+        kv.run(words);
+        return kv.err();
+    }
+}

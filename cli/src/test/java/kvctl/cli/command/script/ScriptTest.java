@@ -1,0 +1,357 @@
+package kvctl.cli.command.script;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_16BE;
+import static java.nio.charset.StandardCharsets.UTF_16LE;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.PipedInputStream;
+import java.io.PipedOutputStream;
+import java.nio.charset.Charset;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import kvctl.cli.AtFakeNode;
+import kvctl.cli.FakeNode;
+import kvctl.cli.Main;
+import kvctl.cli.core.output.Console;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Test;
+
+final class ScriptTest extends AtFakeNode {
+
+    @Test
+    void commandsRunTheSameFromEveryDoor() throws IOException {
+        assertThat(kv.run("-e", "put a 1", "-e", "append a 2", "-e", "get a")).isZero();
+        assertThat(kv.out()).isEqualTo("12");
+        Path file = script("put b 1\nappend b 2\nget b\n");
+        assertThat(kv.run("-f", file.toString())).isZero();
+        assertThat(kv.out()).isEqualTo("12");
+        assertThat(kv.run("-e", "put c 1", "-e", "scan", "-e", "delete c"))
+                .as("a word alone")
+                .isZero();
+        assertThat(kv.out()).containsPattern("c\\t\\d+\\t1\n");
+        kv.input("put c 1\r\nappend c 2\r\nget c");
+        assertThat(kv.run()).isZero();
+        assertThat(kv.out()).isEqualTo("12");
+        assertThat(kv.run("-f", "-")).isZero();
+        assertThat(kv.out()).isEqualTo("12");
+    }
+
+    @Test
+    void filesAndCommandsRunAsTheyWereTyped() throws IOException {
+        String file = script("append log b\n").toString();
+        assertThat(kv.run("-e", "append log a", "-f", file, "-e", "append log c", "-f", file, "-e", "get log"))
+                .isZero();
+        assertThat(kv.out()).isEqualTo("abcb");
+    }
+
+    @Test
+    void aWriteHasNoBytesToShowAndWhatCanNotBeShownIsNotDone() {
+        assertThat(kv.run("-o", "raw", "-e", "append raw 1", "-e", "get raw")).isZero();
+        assertThat(kv.out()).isEqualTo("1");
+        kv.input("raw 2\n");
+        assertThat(kv.run("import", "-o", "raw")).isEqualTo(2);
+        assertThat(kv.run("get", "raw")).isZero();
+        assertThat(kv.out()).isEqualTo("1");
+    }
+
+    @Test
+    void aLongTextInQuotesIsReadInOneGo() throws IOException {
+        String text = "a plain line of a long text\n".repeat(50_000);
+        assertThat(kv.run("-f", script("put long '" + text + "'\nget long\n").toString()))
+                .isZero();
+        assertThat(kv.out()).isEqualTo(text);
+    }
+
+    @Test
+    void halfAResultHasNoEnd() {
+        kv.run("put", "a", "1");
+        node.mood(FakeNode.Mood.LEADERLESS);
+        assertThat(kv.run("scan", "-o", "json", "--timeout", "1s")).isNotZero();
+        assertThat(kv.out()).doesNotEndWith("}\n");
+        node.mood(FakeNode.Mood.OK);
+    }
+
+    @Test
+    void aCommandIsNotTakenForACluster() {
+        assertThat(kv.run("-c", "status")).isEqualTo(2);
+        assertThat(kv.err()).startsWith("-c takes the name of a cluster, here 'status', and no command follows.");
+    }
+
+    @Test
+    void valuesThatFollowEachOtherDoNotRunTogether() {
+        kv.run("-e", "put a 1", "-e", "put b 2");
+        assertThat(kv.run("-e", "get a", "-e", "get b", "-e", "echo x", "-e", "get a"))
+                .isZero();
+        assertThat(kv.out()).isEqualTo("1\n2\nx\n1");
+    }
+
+    @Test
+    void scriptStopsAtTheFirstErrorAndNamesThePlace() throws IOException {
+        Path file = script("# a tour\nput a 1\n  get nobody # no such key\nput a 2\n");
+        assertThat(kv.run("-f", file.toString())).isEqualTo(3);
+        assertThat(kv.err()).startsWith(file + ":3:3: Key 'nobody' not found");
+        kv.run("get", "a");
+        assertThat(kv.out()).isEqualTo("1");
+    }
+
+    @Test
+    void keepGoingRunsAllAndReturnsTheFirstFailure() throws IOException {
+        Path file = script("get nobody\nput a 'x\nb'y\nput a 2\nexpect get a 3\n");
+        assertThat(kv.run("--keep-going", "-f", file.toString())).isEqualTo(3);
+        assertThat(kv.err())
+                .contains(file + ":1:1: Key")
+                .contains(file + ":3:3: A space is missing after the closing quote: y.")
+                .contains(file + ":5:1: Expected '3' from 'get a', got '2'.");
+    }
+
+    @Test
+    void offendingWordIsPointedAt() throws IOException {
+        Path file = script("put a 1 --tiemout 3s\n");
+        assertThat(kv.run("-f", file.toString())).isEqualTo(2);
+        assertThat(kv.err()).startsWith(file + ":1:9: Unknown option '--tiemout'. Did you mean '--timeout'?");
+    }
+
+    @Test
+    void openQuoteAtTheEndIsAnError() throws IOException {
+        Path file = script("echo a\nput a 'never\nclosed\n");
+        assertThat(kv.run("-f", file.toString())).isEqualTo(2);
+        assertThat(kv.err()).startsWith(file + ":2:7: This quote is never closed");
+        assertThat(kv.run("-f", script("echo \"a\\").toString())).isEqualTo(2);
+        assertThat(kv.err()).contains(":1:6: This quote is never closed: \"a\\.");
+    }
+
+    @Test
+    void linesGoOnBehindABackslashAndInAQuote() throws IOException {
+        Path file = script("put a \\\n  'one\ntwo'\nget a\n");
+        assertThat(kv.run("-f", file.toString())).isZero();
+        assertThat(kv.out()).isEqualTo("one\ntwo");
+    }
+
+    @Test
+    void whatIsCopiedWithACommandIsNoneOfItsWords() throws IOException {
+        String prompts = """
+                $ kvctl put a 1
+                % kvctl append a 2
+                anna@host:~/work$ kvctl append a 3
+                [anna@host work]$ kvctl append a 4; kvctl append a 5
+                1. kvctl append a 6
+                  502  kvctl append a 7
+                \u2022 $ kvctl append a 8
+                demo 3/3 s16/16> append a 9
+                ~demo 2/3 s8/16 NO-QUORUM !1 faults:2> kvctl append a 0
+                (not connected)> append a x
+                kvctl> append a y
+                   ...> append a z
+                put $ kvctl
+                echo a$ kvctl > b
+                """;
+        assertThat(kv.run("-f", script(prompts + "get a").toString()))
+                .as(kv.err())
+                .isZero();
+        assertThat(kv.out()).isEqualTo("a$ kvctl > b\n1234567890xyz");
+        for (String copied : new String[] {"$ ", "> ", "1. ", "\u2022 ", "- ", "3) $ ", "demo> "}) {
+            assertThat(kv.run("-f", script(copied + "put a '2 3'").toString())).isEqualTo(2);
+            assertThat(kv.err()).contains("' is not part of the command. Leave it out.\nhint: kvctl put a '2 3'\n");
+        }
+        assertThat(kv.run("-e", "Then: kvctl delete a")).isEqualTo(2);
+        assertThat(kv.run("-e", "$get a")).isEqualTo(2);
+        assertThat(kv.err()).contains("Unknown command '$get'. Did you mean 'get'?");
+        assertThat(kv.run("get", "a")).isZero();
+    }
+
+    @Test
+    void dryRunChecksAllLinesAndRunsNone() throws IOException {
+        Path file = script("kvctl put a 1\nptu a 1\nget\n");
+        assertThat(kv.run("--dry-run", "-f", file.toString())).isEqualTo(2);
+        assertThat(kv.err())
+                .contains(":2:1: Unknown command 'ptu'.")
+                .contains(":3:1: 'get' needs KEY.")
+                .doesNotContain(":1:1:");
+        assertThat(kv.run("get", "a")).isEqualTo(3);
+    }
+
+    @Test
+    void echoShowsCommandsOnStandardError() {
+        assertThat(kv.run("--echo", "-e", "echo hello")).isZero();
+        assertThat(kv.out()).isEqualTo("hello\n");
+        assertThat(kv.err()).isEqualTo("> echo hello\n");
+    }
+
+    @Test
+    void optionsOfTheScriptHoldForItsLinesAndLinesHaveTheLastWord() {
+        kv.run("put", "a", "1");
+        assertThat(kv.run("-o", "json", "-e", "get a", "-e", "get a -o raw", "-e", "get a"))
+                .isZero();
+        assertThat(kv.out().lines()).hasSize(3).element(1).isEqualTo("1");
+    }
+
+    @Test
+    void errorsInJsonSayWhere() {
+        assertThat(kv.run("-o", "json", "-e", "get nobody")).isEqualTo(3);
+        assertThat(kv.err())
+                .contains("\"at\":\"-e:1:1\"")
+                .startsWith("{\"schema\":\"kvctl/error/1\",\"code\":\"NOT_FOUND\"");
+    }
+
+    @Test
+    void shellTakesWhatStandsBehindThePipe() {
+        kv.run("-e", "put a x", "-e", "put b y");
+        assertThat(kv.run("-e", "scan --keys-only --no-header \\| cut -f1 | sort -r"))
+                .isZero();
+        assertThat(kv.out()).isEqualTo("b\na\n");
+        assertThat(kv.run("-e", "scan \\| exit 3", "-e", "put c z")).isEqualTo(3);
+        assertThat(kv.err()).isEqualTo("-e#1:1:1: 'exit 3' ended with exit code 3.\n");
+        assertThat(kv.run("get", "c")).isEqualTo(3);
+    }
+
+    @Test
+    void eachValueIsALineOfItsOwnIfItIsEmptyToo() {
+        kv.run("-e", "put a 1", "-e", "put e ''");
+        assertThat(kv.run("-e", "get a", "-e", "get e", "-e", "get e", "-e", "get a"))
+                .isZero();
+        assertThat(kv.out()).isEqualTo("1\n\n\n1");
+        assertThat(kv.run("-e", "get e", "-e", "get a")).isZero();
+        assertThat(kv.out()).isEqualTo("\n1");
+        assertThat(kv.run("get", "e")).isZero();
+        assertThat(kv.out()).isEmpty();
+    }
+
+    @Test
+    void scriptOnStandardInputLeavesNothingForAValue() {
+        kv.input("put a -\n");
+        assertThat(kv.run()).isEqualTo(2);
+        assertThat(kv.err()).contains("Standard input already holds the commands");
+    }
+
+    @Test
+    void optionsOfScriptsStandAlone() {
+        assertThat(kv.run("--keep-going", "get", "a")).isEqualTo(2);
+        assertThat(kv.run("-f", dir.resolve("missing.kv").toString())).isEqualTo(2);
+        assertThat(kv.err()).startsWith("There is no file ");
+    }
+
+    private Path script(String text) throws IOException {
+        return Files.writeString(Files.createTempFile(dir, "script", ".kv"), text);
+    }
+
+    @Test
+    void aScriptIsReadAsOtherSystemsSaveIt() throws IOException {
+        String text = "put a Z\u00fcrich\nappend a '\n!'\nget a\n";
+        for (String each : new String[] {text, text.replace("\n", "\r\n"), text.replace("\n", "\r")}) {
+            for (String marked : new String[] {each, "\ufeff" + each}) {
+                for (Charset charset : new Charset[] {UTF_8, UTF_16LE, UTF_16BE}) {
+                    Path file = dir.resolve("saved.kv");
+                    Files.write(file, marked.getBytes(charset));
+                    assertThat(kv.run("-f", file.toString())).as(kv.err()).isZero();
+                    assertThat(kv.out()).isEqualTo("Z\u00fcrich\n!");
+                    kv.in = Files.readAllBytes(file);
+                    assertThat(kv.run()).as(kv.err()).isZero();
+                    assertThat(kv.out()).isEqualTo("Z\u00fcrich\n!");
+                }
+            }
+        }
+    }
+
+    /** A guess would make another key of it. */
+    @Test
+    void ofAScriptInACodePageNothingIsRun() throws IOException {
+        Path file = dir.resolve("latin.kv");
+        Files.write(file, "put a 1\r\nput Z\u00fcrich 2\r\n".getBytes(ISO_8859_1));
+        assertThat(kv.run("--keep-going", "-f", file.toString())).isEqualTo(2);
+        assertThat(kv.err()).isEqualTo(file + ":2:6: The byte 0xFC is not UTF-8: save the text as UTF-8.\n");
+        assertThat(kv.run("get", "a")).isEqualTo(3);
+        kv.in = Files.readAllBytes(file);
+        assertThat(kv.run()).isEqualTo(2);
+        assertThat(kv.err()).isEqualTo("stdin:2:6: The byte 0xFC is not UTF-8: save the text as UTF-8.\n");
+    }
+
+    @Test
+    void wordsFromAnotherKeyboardAreNamed() throws IOException {
+        assertThat(kv.run("-f", script("\uff47\uff45\uff54 a\n").toString())).isEqualTo(2);
+        assertThat(kv.err()).contains("Unknown command '\uff47\uff45\uff54' with \uff47 (U+FF47). Did you mean 'get'?");
+        assertThat(kv.run("-f", script("put a \"New Delhi\u201d\n").toString())).isEqualTo(2);
+        assertThat(kv.err()).contains(":1:7: This quote is never closed (\u201d (U+201D) does not close it): ");
+    }
+
+    @Test
+    void eachLineSeesTheWritesBeforeIt() throws IOException {
+        Path file = script("put a 2\nappend a 3\nput b 4\ndelete b\nget a\nput a 5\nget a\nput b 6\ndelete b\nget b\n");
+        assertThat(kv.run("-f", file.toString())).isEqualTo(3);
+        assertThat(kv.out()).isEqualTo("23\n5");
+        assertThat(kv.err()).startsWith(file + ":10:1: Key 'b' not found");
+    }
+
+    @Test
+    void E13_noWriteIsSentBeforeThePreviousOneIsAnswered() throws IOException {
+        Path file = script("put a 1\nput b 2\nput c 3\nget a\n");
+        node.mood(FakeNode.Mood.SILENT);
+        String connect = "status --timeout 30s";
+        assertThat(kv.run("--timeout", "3s", "-e", connect, "-f", file.toString()))
+                .isEqualTo(6);
+        assertThat(kv.err()).startsWith(file + ":1:1: ").doesNotContain(":2:1");
+        assertThat(node.writtenKeys()).containsExactly("a");
+        assertThat(kv.run("--timeout", "3s", "--keep-going", "-e", connect, "-f", file.toString()))
+                .isEqualTo(6);
+        assertThat(kv.err()).contains(file + ":1:1: ", file + ":2:1: ", file + ":3:1: ", file + ":4:1: ");
+        node.mood(FakeNode.Mood.OK);
+        assertThat(kv.run("-f", script("put a 1\nput b\nput c 3\n").toString())).isEqualTo(2);
+        assertThat(kv.err()).contains(":2:1: 'put' needs a VALUE");
+        assertThat(kv.run("keys")).isZero();
+        assertThat(kv.out()).isEqualTo("a\n");
+    }
+
+    @Test
+    void writesTellWhatTheyDidInTheirOrder() throws IOException {
+        kv.onTerminal();
+        kv.run("-f", script("put {b}1 1\nput b 2\necho x\ndelete b\ndelete b\n").toString());
+        assertThat(kv.out()).isEqualTo("ok  version 1\nok  version 2\nx\nok  version 3\nok  there was no such key\n");
+    }
+
+    /** Whoever writes the lines may wait for what becomes of each. */
+    @Test
+    void aWriteFromAPipeIsToldBeforeTheNextLineIsThere() throws Exception {
+        kv.env.put("NO_COLOR", "1");
+        PipedOutputStream lines = new PipedOutputStream();
+        Console console = new Console(
+                new PipedInputStream(lines),
+                kv.outBytes,
+                kv.errBytes,
+                new Console.Terminals(false, true, false),
+                kv.env);
+        Thread script = new Thread(() -> Main.run(console), "script");
+        script.start();
+        for (int version = 1; version <= 2; version++) {
+            lines.write("put a 1\n".getBytes(UTF_8));
+            lines.flush();
+            String said = "ok  version " + version + "\n";
+            Awaitility.await().until(() -> kv.out().endsWith(said));
+        }
+        lines.close();
+        script.join();
+    }
+
+    @Test
+    void echoIsFlushedBeforeTheNextLineArrives() throws Exception {
+        PipedOutputStream lines = new PipedOutputStream();
+        Console console = new Console(
+                new PipedInputStream(lines),
+                new BufferedOutputStream(kv.outBytes),
+                kv.errBytes,
+                Console.Terminals.NONE,
+                kv.env);
+        Thread script = new Thread(() -> Main.run(console), "script");
+        script.start();
+        try (lines) {
+            for (String[] step : new String[][] {{"echo one\n", "one\n"}, {"put a 7\nget a\n", "7"}}) {
+                lines.write(step[0].getBytes(UTF_8));
+                lines.flush();
+                Awaitility.await().until(() -> kv.out().endsWith(step[1]));
+            }
+        }
+        script.join();
+    }
+}

@@ -1,0 +1,123 @@
+package kvctl.cli.command.script;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import kvctl.cli.SimulatedShell;
+import kvctl.cli.core.syntax.CommandReader;
+import kvctl.sim.SeedRange;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/**
+ * The scripts of {@code examples/faults} on virtual time, with the real commands and the nodes' real faults.
+ * -Dkvctl.seeds=N takes the first N seeds, -Dkvctl.seed=N only that one.
+ */
+final class SimulatedScriptsTest {
+    private static final SeedRange SEEDS = SeedRange.asked(System.getProperties(), 3);
+
+    @TempDir
+    static Path home;
+
+    static Stream<FaultScript> scripts() throws IOException {
+        return FaultScript.all().stream().filter(script -> !script.needsProcesses());
+    }
+
+    @ParameterizedTest
+    @MethodSource("scripts")
+    void doesWhatItSays(FaultScript script) {
+        SEEDS.seeds().forEach(seed -> run(script.text(), seed));
+    }
+
+    @Test
+    void theSameSeedIsTheSameRun() {
+        String script = FaultScript.named("lossy.kv").text()
+                + FaultScript.named("flapping.kv").text();
+        assertThat(run(script, 7)).isEqualTo(run(script, 7)).isNotEqualTo(run(script, 8));
+    }
+
+    /** A script that passes says little unless its faults do something. */
+    @ParameterizedTest
+    @CsvSource({
+        "cut all",
+        "clog all",
+        "drop all 100%",
+        "delay all 3s",
+        "disk all full",
+        "disk all slow 30s",
+        "disk all error",
+        "pause all",
+        "kill all"
+    })
+    void aWriteFailsAfter(String fault) {
+        try (SimulatedShell kvctl = new SimulatedShell(1, 3, home)) {
+            List.of("put a 1", fault, "sleep 2s")
+                    .forEach(line -> kvctl.run(line).succeeds());
+
+            kvctl.run("expect-error NO_QUORUM,UNKNOWN_OUTCOME,UNREACHABLE put a 2 --timeout 2s")
+                    .succeeds();
+        }
+    }
+
+    @Test
+    void anElectionWaitsForClocksThatHardlyGo() {
+        run("""
+                clock all rate 0.01
+                kill leader-of:a
+                expect-error NO_QUORUM,UNKNOWN_OUTCOME put a 1 --timeout 5s
+                heal
+                put a 2 --timeout 5s
+                start all
+                """, 1);
+    }
+
+    @Test
+    void aClientBehindALinkThatIsCutOneWayIsHeardAndHearsNothing() {
+        run("""
+                transfer g1 n1
+                client at n2
+                put a 1
+                cut n1>n2
+                expect-error UNKNOWN_OUTCOME put a 2 --timeout 100ms
+                heal
+                expect get a 2
+                """, 1);
+    }
+
+    @Test
+    void aNodeWhoseDiskHangsIsHealedAfterAPause() {
+        run("""
+                disk n1 slow 60s
+                put a 1
+                pause n1
+                expect-error UNREACHABLE heal --timeout 1s
+                resume n1
+                wait healthy --timeout 3s
+                """, 1);
+    }
+
+    /** @return what happened, for who compares two runs */
+    private static long run(String script, long seed) {
+        try (SimulatedShell kvctl = new SimulatedShell(seed, 3, home)) {
+            for (CommandReader.Command command : CommandReader.all(script)) {
+                if (!command.parsed().tokens().isEmpty()) {
+                    SimulatedShell.Ran ran = kvctl.run(command.text());
+                    assertThat(ran.code())
+                            .as("seed %d, line %d: %s", seed, command.line(), ran)
+                            .isZero();
+                }
+            }
+            assertThat(kvctl.run("faults --no-header").succeeds().out())
+                    .as("a script heals what it made")
+                    .isEmpty();
+            kvctl.cluster().awaitQuiet();
+            return kvctl.cluster().hash();
+        }
+    }
+}

@@ -1,0 +1,51 @@
+package kvctl.cli.command.shard;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.util.List;
+import kvctl.cli.SimulatedShell;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Changes of groups that meet groups which can't take part, or follow each other at once, on virtual time. */
+final class GroupChangesTest {
+    @TempDir
+    Path home;
+
+    @ParameterizedTest
+    @ValueSource(longs = {1, 2, 3})
+    void aGroupThatHasLostItsMajorityHoldsUpNothing(long seed) {
+        try (SimulatedShell kvctl = new SimulatedShell(seed, 5, home)) {
+            kvctl.run("join g2 n1 n4 n5 --wait").succeeds();
+            kvctl.run("kill n4 n5");
+
+            assertThat(kvctl.run("leave g2 --no-wait --timeout 8s").fails(9).err())
+                    .contains("g2 has lost its majority", "kvctl start all");
+            kvctl.run("replica add g1 n4").succeeds(); // Nothing is under way that would forbid it.
+            kvctl.run("start all");
+            kvctl.run("leave g2 --wait").succeeds();
+
+            for (String done :
+                    List.of("leave g2", "join g1 n1 n2 n3 n4", "replica add g1 n4", "rebalance", "rebalance")) {
+                assertThat(kvctl.run(done).succeeds().out()).as(done).startsWith("configuration ");
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {1, 2, 3})
+    void noChangeUndoesTheOneBefore(long seed) {
+        try (SimulatedShell kvctl = new SimulatedShell(seed, 5, home)) {
+            kvctl.run("delay all 200ms").succeeds(); // So long nodes don't know what the controller has decided.
+
+            for (String change :
+                    List.of("add g1 n4", "add g1 n5", "remove g1 n4", "remove g1 n1", "add g1 n4", "add g1 n1")) {
+                kvctl.run("replica " + change).succeeds();
+            }
+
+            assertThat(kvctl.run("query --no-header").succeeds().out()).contains("g1\t1\tn1 n2 n3 n4 n5\t");
+        }
+    }
+}

@@ -1,0 +1,214 @@
+package kvctl.cli.command.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import kvctl.cli.FakeNode;
+import kvctl.cli.TestConsole;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.FileFlaw;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Tls;
+import kvctl.protocol.Vitals;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What doctor finds in a cluster of three, of which each test spoils n1. */
+final class DoctorTest {
+    private static final long NOW_MS = 1_800_000_000_000L;
+    private static final long DAY_MS = 86_400_000;
+    private static final String BUILD = "0.1.0+263045eb";
+    private static final Tls.Ends FAR = new Tls.Ends(NOW_MS + 300 * DAY_MS, NOW_MS + 3000 * DAY_MS);
+    private static final NodeStatus.Store ROOMY = new NodeStatus.Store(true, 1L << 30, 90, 0, 9L << 30, 64 << 20);
+
+    private String role = "follower";
+    private NodeStatus.Store store = ROOMY;
+    private List<String> faults = List.of();
+    private String build = BUILD;
+    private long aheadMs;
+    private long answerMs = 10;
+    private long openFiles = 40;
+    private long mostFiles = 65_536;
+    private long backupAgeMs = 60_000;
+    private Tls.Ends ends = FAR;
+    private List<Vitals.Link> links = List.of();
+    private List<FileFlaw> flaws = List.of();
+    private boolean tells = true;
+
+    private List<Finding> findings() {
+        List<ShardMap.Node> places = new ArrayList<>();
+        List<ClusterView.Node> nodes = new ArrayList<>();
+        Map<String, Examination.Answer> answers = new TreeMap<>();
+        Vitals sound = new Vitals(NOW_MS, 40, 65_536, 0, FAR, List.of(), List.of());
+        long nodeMs = NOW_MS + aheadMs;
+        Vitals spoilt = new Vitals(nodeMs, openFiles, mostFiles, nodeMs - backupAgeMs, ends, links, flaws);
+        for (int id = 1; id <= 3; id++) {
+            String name = "n" + id;
+            String own = List.of(role, "leader", "follower").get(id - 1);
+            NodeStatus.Replica replica = new NodeStatus.Replica(1, "g1", own, 3, 2, 9, 9, 9, 1, 5, 2, List.of());
+            NodeStatus status =
+                    new NodeStatus(id, name, id, 1, 1, 0, 0, id == 1 ? store : ROOMY, List.of(replica), faults);
+            places.add(new ShardMap.Node(id, name, "db" + id, 7101));
+            nodes.add(new ClusterView.Node(places.get(id - 1), status, null));
+            if (id > 1 || tells) {
+                answers.put(name, new Examination.Answer(id == 1 ? spoilt : sound, NOW_MS, NOW_MS + answerMs));
+            }
+        }
+        List<ShardMap.Group> groups = List.of(new ShardMap.Group(1, "g1", List.of(1, 2, 3), 0));
+        ShardMap map = new ShardMap(1, 1, "id", new int[] {1}, new int[1], groups, places, ShardMap.Steering.FREE);
+        Examination.Here here =
+                new Examination.Here("db1:7101", "kvctl", BUILD, NOW_MS, false, Map.of(), List.of(), List.of(), FAR);
+        return Examination.of(here, new ClusterView(map, nodes), Map.of(1, build, 2, BUILD, 3, BUILD), answers);
+    }
+
+    /** The findings that are not ok; each of them has advice. */
+    private List<String> told() {
+        List<Finding> found = findings().stream()
+                .filter(each -> each.level() != Finding.Level.OK)
+                .toList();
+        assertThat(found).allMatch(each -> each.advice() != null);
+        return found.stream()
+                .map(each -> each.level().word() + " " + each.check() + ": " + each.text())
+                .toList();
+    }
+
+    private String shown(TestConsole kv, Format format) {
+        try (Shell shell = new Shell(kv.console(), Settings.of(Map.of()).withFormat(format))) {
+            new Doctor(shell).show(findings());
+        }
+        return kv.out();
+    }
+
+    @Test
+    void aSoundClusterPassesEachCheck() {
+        assertThat(told()).isEmpty();
+        assertThat(findings())
+                .extracting(Finding::check)
+                .containsExactly(
+                        "nodes",
+                        "groups",
+                        "links",
+                        "folders",
+                        "disk",
+                        "files",
+                        "clocks",
+                        "certificates",
+                        "versions",
+                        "faults",
+                        "backup");
+    }
+
+    @Test
+    void aReplicaThatCopiesDoesNotCount() {
+        role = "forgetful";
+        assertThat(told())
+                .containsExactly(
+                        "warning groups: g1 can't lose another node: writes would wait.",
+                        "warning groups: n1 is still copying g1 from the others.");
+    }
+
+    @Test
+    void roomAndFilesWarnBeforeTheyRunOut() {
+        store = new NodeStatus.Store(true, 1L << 30, 90, 0, 200 << 20, 64 << 20);
+        mostFiles = 1024;
+        assertThat(told())
+                .satisfiesExactly(
+                        disk -> assertThat(disk).startsWith("warning disk: n1 has only 200 MiB free"),
+                        files -> assertThat(files).startsWith("warning files: n1 may open only 1024"));
+        store = new NodeStatus.Store(true, 1L << 30, 90, 0, 20 << 20, 64 << 20);
+        openFiles = 1000;
+        assertThat(told())
+                .satisfiesExactly(
+                        disk -> assertThat(disk).startsWith("problem disk: n1 is full"),
+                        files -> assertThat(files).startsWith("problem files: n1 has 1000 files"));
+    }
+
+    @Test
+    void aSlowAnswerIsNoWrongClock() {
+        aheadMs = 5_010;
+        assertThat(told()).containsExactly("warning clocks: The clock of n1 is 5.0 s ahead of this machine's.");
+        answerMs = 6_000;
+        assertThat(told()).isEmpty();
+        aheadMs = -3 * DAY_MS;
+        assertThat(told()).containsExactly("warning clocks: The clock of n1 is 3 d 0 h behind this machine's.");
+    }
+
+    @Test
+    void theCertificateThatEndsFirstIsNamed() {
+        ends = new Tls.Ends(NOW_MS + 20 * DAY_MS, FAR.authorityMs());
+        assertThat(told())
+                .containsExactly("warning certificates: The certificate of n1 ends on 2027-02-04, in 20 days.");
+        ends = new Tls.Ends(FAR.certificateMs(), NOW_MS - DAY_MS);
+        assertThat(told()).containsExactly("problem certificates: The authority of n1 ended on 2027-01-14.");
+    }
+
+    @Test
+    void whatWasLeftUndoneIsAWarning() {
+        build = "0.1.0";
+        faults = List.of("f1");
+        backupAgeMs = 3 * DAY_MS;
+        assertThat(told())
+                .containsExactly(
+                        "warning versions: The nodes run different builds: 0.1.0 on n1; " + BUILD + " on n2, n3.",
+                        "warning faults: Faults that were made on purpose are active: f1.",
+                        "warning backup: The last backup is 3 d 0 h old.");
+    }
+
+    @Test
+    void aRefusalIsToldWithItsReason() {
+        links = List.of(
+                new Vitals.Link("n2", false, "refused: n2 does not know this token"), new Vitals.Link("n3", false, ""));
+        assertThat(told())
+                .containsExactly(
+                        "problem links: n1 can't connect to n2: n2 does not know this token.",
+                        "warning links: n1 has no connection to n3.");
+    }
+
+    @Test
+    void aNodeThatTellsNothingIsNotCalledSound() {
+        tells = false;
+        assertThat(told()).contains("warning nodes: n1 tells nothing of its machine, so most checks leave it out.");
+    }
+
+    @Test
+    void anOlderNodeIsAWarningAndNoNodeIsAProblem(@TempDir Path home) throws Exception {
+        TestConsole kv = new TestConsole();
+        kv.env.put("KVCTL_HOME", home.toString());
+        try (FakeNode node = new FakeNode()) {
+            kv.env.put("KVCTL_CLUSTER", node.address());
+            assertThat(kv.run("doctor")).as("%s", kv.out()).isZero();
+            assertThat(kv.out())
+                    .contains("warning\tnodes\tsolo\t", "The nodes run 0.2.0, and")
+                    .doesNotContain("clocks");
+            assertThat(kv.run("doctor", "-o", "raw")).isEqualTo(2);
+        }
+        assertThat(kv.run("doctor")).isEqualTo(10);
+        assertThat(kv.out()).contains("problem\tnodes\t");
+        assertThat(kv.err()).isEqualTo("1 problem was found.\n");
+    }
+
+    @Test
+    void sentencesFitTheTerminalAndProgramsGetRows() {
+        flaws = List.of(new FileFlaw(false, "/var/lib/kvctl/my \u001b[2Jmap", "root", "kvctl"));
+        TestConsole terminal = new TestConsole();
+        terminal.onTerminal();
+        assertThat(shown(terminal, Format.AUTO).lines())
+                .allMatch(line -> line.length() <= 80 && !line.contains("\u001b"))
+                .anyMatch(line -> line.startsWith("problem  folders       /var/lib/kvctl/my "))
+                .anyMatch(line -> line.strip().startsWith("sudo chown -R kvctl "));
+        assertThat(shown(new TestConsole(), Format.TSV).lines())
+                .hasSize(12)
+                .startsWith("level\tcheck\tnode\tfinding\tadvice", "ok\tnodes\t\tAll 3 nodes respond.\t");
+        assertThat(shown(new TestConsole(), Format.JSON))
+                .startsWith("{\"schema\":\"kvctl/doctor/1\",\"rows\":[")
+                .contains("{\"level\":\"problem\",\"check\":\"folders\",\"node\":\"n1\",");
+    }
+}

@@ -1,0 +1,201 @@
+package kvctl.cli.command.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import kvctl.cli.FakeNode;
+import kvctl.cli.TestConsole;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Target;
+import kvctl.client.Credentials;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.Majority;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.ShardMap;
+import org.junit.jupiter.api.Test;
+
+/** What status says of nodes that are not with their groups. */
+final class StatusTest {
+    private static final List<ShardMap.Node> NODES = List.of(
+            new ShardMap.Node(1, "n1", "127.0.0.1", 7101),
+            new ShardMap.Node(2, "n2", "127.0.0.1", 7102),
+            new ShardMap.Node(3, "n3", "127.0.0.1", 7103));
+
+    private final TestConsole kv = new TestConsole();
+
+    /** One group of three nodes, which say these roles, terms and leaders. */
+    private static ClusterView view(Object[]... said) {
+        return view(FakeNode.STORE, said);
+    }
+
+    private static ClusterView view(NodeStatus.Store store, Object[]... said) {
+        ShardMap map = new ShardMap(
+                1,
+                1,
+                "id",
+                new int[] {1, 1},
+                new int[2],
+                List.of(new ShardMap.Group(1, "g1", List.of(1, 2, 3), 0)),
+                NODES,
+                ShardMap.Steering.FREE);
+        List<ClusterView.Node> nodes = new ArrayList<>();
+        for (int i = 0; i < said.length; i++) {
+            NodeStatus.Replica replica = new NodeStatus.Replica(
+                    1, "g1", (String) said[i][0], (int) said[i][1], (int) said[i][2], 9, 9, 9, 1, 5, 2, List.of());
+            NodeStatus status = new NodeStatus(
+                    i + 1, "n" + (i + 1), 40 + i, 60_000, 1, 4096, 1 << 20, store, List.of(replica), List.of());
+            nodes.add(new ClusterView.Node(NODES.get(i), status, null));
+        }
+        return new ClusterView(map, nodes);
+    }
+
+    private static Object[] says(String role, int term, int leaderId) {
+        return new Object[] {role, term, leaderId};
+    }
+
+    private String shown(ClusterView view, Format format) {
+        kv.outBytes.reset();
+        kv.errBytes.reset();
+        Target target = new Target("demo", "id", List.of("127.0.0.1:7101"), null, Credentials.NONE);
+        Settings settings = Settings.of(Map.of()).withFormat(format);
+        try (Shell shell = new Shell(kv.console(), settings)) {
+            new Status(shell).show(view, Map.of(1, "0.2.0+28bc628d"), target);
+        }
+        return kv.out();
+    }
+
+    private static final ClusterView CUT = view(says("leader", 3, 1), says("leader", 4, 2), says("follower", 4, 2));
+
+    @Test
+    void bothLeadersOfACutGroupAreShown() {
+        assertThat(shown(CUT, Format.TABLE))
+                .containsPattern("g1 +\\*n2 +4 .* ~n1 \\*n2 n3\n")
+                .endsWith("~ n1 still leads g1 in term 3, but n2 leads it in term 4\n");
+        assertThat(shown(CUT, Format.JSON))
+                .contains(
+                        "\"leader\":\"n2\",",
+                        ",\"leaders\":[{\"node\":\"n2\",\"term\":4},{\"node\":\"n1\",\"term\":3}]");
+    }
+
+    @Test
+    void theTablesFitIntoAUsualTerminal() {
+        kv.onTerminal();
+        assertThat(shown(CUT, Format.AUTO).lines()).allMatch(line -> line.length() <= 80);
+    }
+
+    @Test
+    void aFullNodeSaysWhatItGivesBack() {
+        NodeStatus.Store full = new NodeStatus.Store(true, 200 << 20, 60, 0, 20 << 20, 64 << 20);
+        assertThat(shown(view(full, says("leader", 3, 1)), Format.TABLE)).contains("full");
+        assertThat(kv.err())
+                .contains("accepts no writes until its disk has 64 MiB free (now 20 MiB)")
+                .contains("It is freeing 80 MiB of deleted data.");
+    }
+
+    @Test
+    void whoNoLongerLeadsOrFollowsTheOldLeaderIsNamed() {
+        assertThat(shown(view(says("pre-candidate", 3, 0), says("leader", 4, 2), says("follower", 3, 1)), Format.TABLE))
+                .contains("~ n1 knows no leader of g1 in term 3, but n2 leads it in term 4\n")
+                .contains("~ n3 still follows n1 in g1 in term 3, but n2 leads it in term 4\n");
+    }
+
+    @Test
+    void howMuchAGroupCanStillLoseIsSaidInWords() {
+        assertThat(shown(view(says("leader", 3, 1), says("follower", 3, 1), says("follower", 3, 1)), Format.TABLE))
+                .endsWith("\ng1 can lose 1 more node.\n");
+        assertThat(shown(CUT, Format.TABLE)).contains("\ng1 can't lose another node: writes would wait.\n");
+        assertThat(shown(CUT, Format.JSON)).contains(",\"can_lose\":0}");
+        assertThat(shown(view(says("pre-candidate", 3, 0), says("pre-candidate", 3, 0)), Format.TABLE))
+                .endsWith("\ng1 has no leader: writes wait until one is elected.\n");
+        assertThat(shown(view(says("leader", 3, 1), says("follower", 3, 1), says("learner", 3, 1)), Format.TABLE))
+                .contains("\ng1 can't lose another node");
+        ClusterView alone = view(says("pre-candidate", 3, 0));
+        assertThat(shown(alone, Format.TABLE))
+                .endsWith("\ng1 has lost its majority: only 1 of 3 nodes is available. Writes wait for 1 more.\n");
+        assertThat(shown(alone, Format.JSON)).contains(",\"can_lose\":-1}");
+        assertThat(Spare.sentences(List.of(
+                        new Spare("a", new Majority(1, 5, 5, 3, false), ""),
+                        new Spare("b", new Majority(1, 5, 5, 3, false), ""))))
+                .containsExactly("Each group can lose 2 more nodes.");
+        assertThat(Spare.sentences(List.of(
+                        new Spare("a", new Majority(1, 2, 3, 2, false), ""),
+                        new Spare("b", new Majority(1, 3, 3, 2, false), ""))))
+                .containsExactly("b can lose 1 more node.", "a can't lose another node: writes would wait.");
+    }
+
+    /** All nodes that a group was to go to are lost: it is served by the others, and a command brings it back. */
+    @Test
+    void aGroupThatWaitsForNodesThatAreGoneNamesTheWayOut() {
+        ClusterView there = view(says("leader", 3, 1));
+        KvException gone = KvClient.failure(new IOException("refused"));
+        ShardMap map = new ShardMap(
+                1,
+                1,
+                "id",
+                new int[] {1, 1},
+                new int[2],
+                List.of(new ShardMap.Group(1, "g1", List.of(2, 3), 0)),
+                NODES,
+                ShardMap.Steering.FREE);
+        List<ClusterView.Node> nodes = List.of(
+                there.node(1),
+                new ClusterView.Node(NODES.get(1), null, gone),
+                new ClusterView.Node(NODES.get(2), null, gone));
+        assertThat(shown(new ClusterView(map, nodes), Format.TABLE))
+                .doesNotContain("lost its majority")
+                .endsWith("\ng1 can't move its replicas yet: n2, n3, which should get replicas, do not respond. Start "
+                        + "them, or leave out such nodes: kvctl rebalance --without n2,n3\n");
+    }
+
+    /** Of n1, n2 and n3 the last is to make room for n4; n2 is down and stays. */
+    @Test
+    void aGroupWaitsOnlyForNodesThatAreNewToIt() {
+        List<ShardMap.Node> places = new ArrayList<>(NODES);
+        places.add(new ShardMap.Node(4, "n4", "127.0.0.1", 7104));
+        KvException gone = KvClient.failure(new IOException("refused"));
+        List<NodeStatus.Peer> peers = List.of(
+                new NodeStatus.Peer(2, 5, false), new NodeStatus.Peer(3, 9, true), new NodeStatus.Peer(4, 0, true));
+        List<ClusterView.Node> nodes = new ArrayList<>();
+        for (String role : new String[] {"leader", null, "follower", "learner"}) {
+            ShardMap.Node place = places.get(nodes.size());
+            int id = place.nodeId();
+            var replica =
+                    new NodeStatus.Replica(1, "g1", "" + role, 3, 1, 9, 9, 9, 1, 5, 2, id == 1 ? peers : List.of());
+            var status = new NodeStatus(id, place.name(), 40, 1, 1, 1, 1, FakeNode.STORE, List.of(replica), List.of());
+            nodes.add(new ClusterView.Node(place, role == null ? null : status, role == null ? gone : null));
+        }
+        ShardMap.Group group = new ShardMap.Group(1, "g1", List.of(1, 2, 4), 0);
+        ShardMap map =
+                new ShardMap(1, 1, "id", new int[] {1}, new int[1], List.of(group), places, ShardMap.Steering.FREE);
+        assertThat(shown(new ClusterView(map, nodes), Format.TABLE)).doesNotContain("can't move its replicas yet");
+        nodes.set(3, new ClusterView.Node(places.get(3), null, gone));
+        assertThat(shown(new ClusterView(map, nodes), Format.TABLE))
+                .endsWith("\ng1 can't move its replicas yet: n4, which should get a replica, does not respond. Start "
+                        + "it, or leave out such nodes: kvctl rebalance --without n4\n");
+    }
+
+    @Test
+    void aPipeGetsGroupsAndLeadersBehindTheColumnsThatScriptsKnow() {
+        assertThat(shown(CUT, Format.TSV).lines())
+                .containsExactly(
+                        "node\tstate\tpid\taddr\tgroups\tterm\tcommit\tapplied\tlag\tdata_bytes\tlive_percent"
+                                + "\tleads\tfollows\tapart\tversion\tbuild",
+                        "n1\tup\t40\t127.0.0.1:7101\t0/1\t3\t9\t9\t0\t4096\t61\t\t\tg1:leader:3\t0.2.0\t0.2.0+28bc628d",
+                        "n2\tup\t41\t127.0.0.1:7102\t1/1\t4\t9\t9\t0\t4096\t61\tg1\t\t\t\t",
+                        "n3\tup\t42\t127.0.0.1:7103\t0/1\t4\t9\t9\t0\t4096\t61\t\tg1\t\t\t");
+    }
+
+    @Test
+    void aNodeWithoutItsDataIsNeitherUpNorBehind() {
+        ClusterView view = view(says("leader", 4, 1), says("follower", 4, 1), says("wiped", 0, 0));
+        assertThat(shown(view, Format.TSV)).contains("\nn3\twiped\t42\t127.0.0.1:7103\t0/1\t0\t9\t9\t\t4096\t");
+        assertThat(shown(view, Format.JSON)).contains("\"state\":\"wiped\"", "\"lag\":null");
+    }
+}

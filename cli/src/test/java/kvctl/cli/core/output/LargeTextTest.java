@@ -1,0 +1,58 @@
+package kvctl.cli.core.output;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.Arrays;
+import kvctl.cli.AtFakeNode;
+import kvctl.text.Bytes;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Output that is escaped in slices equals output that is escaped at once. */
+final class LargeTextTest extends AtFakeNode {
+    /** Thirteen bytes, so that slices end at different offsets within its characters. */
+    private static final String UNIT = "\1\"é€😀\tx";
+
+    private static final int COUNT = 50_000;
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '\'', textBlock = """
+            json  | \\u0001\\"é€😀\\tx
+            csv   | '\1""é€😀\tx'
+            tsv   | '\1"é€😀\\tx'
+            table | \\x01"é€😀\\x09x
+            """)
+    void largeValueIsEscapedLikeASmallOne(String format, String escaped) {
+        kv.input(UNIT.repeat(COUNT));
+        assertThat(kv.run("put", "k", "-")).isZero();
+        assertThat(kv.run("get", "k", "-o", format)).isZero();
+        assertThat(kv.out().replace(escaped.repeat(COUNT), "<value>"))
+                .hasSizeLessThan(200)
+                .contains("<value>");
+    }
+
+    @Test
+    void terminalShowsAllOfALargeValue() {
+        kv.input(UNIT.repeat(COUNT) + "\n");
+        assertThat(kv.run("put", "k", "-")).isZero();
+        kv.onTerminal();
+        assertThat(kv.run("get", "k")).isZero();
+        assertThat(kv.out().replace("\\x01\"é€😀\tx".repeat(COUNT), "<value>")).isEqualTo("<value>\n");
+    }
+
+    @Test
+    void multiByteSequencesAreValidatedLikeTheJdkDoes() {
+        for (int first = 0xc0; first <= 0xff; first++) {
+            for (int second = 0x7f; second <= 0xc0; second++) {
+                byte[] sequence = {(byte) first, (byte) second, (byte) 0x80, (byte) 0x80, (byte) 0xff};
+                int length = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+                byte[] character = Arrays.copyOf(sequence, length);
+                assertThat(Bytes.text(sequence).startsWith(new String(character, UTF_8)))
+                        .as("%x %x", first, second)
+                        .isEqualTo(Bytes.utf8OrNull(character) != null);
+            }
+        }
+    }
+}

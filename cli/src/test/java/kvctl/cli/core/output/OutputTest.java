@@ -1,0 +1,233 @@
+package kvctl.cli.core.output;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.List;
+import kvctl.cli.TestConsole;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.SizeText;
+import kvctl.text.Bytes;
+import kvctl.text.Durations;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.junit.jupiter.api.Test;
+
+final class OutputTest {
+    private static final byte[] BINARY = {(byte) 0xff, 'a', '\n'};
+    private final TestConsole streams = new TestConsole();
+
+    @Test
+    void jsonIsOneDocumentWithItsSchema() {
+        assertThat(written(Format.JSON))
+                .isEqualTo("{\"schema\":\"kvctl/sample/1\",\"rows\":["
+                        + "{\"key\":\"a\",\"size_bytes\":2048,\"note\":\"x,\\\"y\\\"\\t\"},"
+                        + "{\"key_base64\":\"/2EK\",\"size_bytes\":null,\"note\":\"\"}],\"more\":true}\n");
+    }
+
+    @Test
+    void ndjsonIsOneDocumentPerRow() {
+        assertThat(written(Format.NDJSON).lines())
+                .containsExactly(
+                        "{\"schema\":\"kvctl/sample/1\",\"key\":\"a\",\"size_bytes\":2048,\"note\":\"x,\\\"y\\\"\\t\"}",
+                        "{\"schema\":\"kvctl/sample/1\",\"key_base64\":\"/2EK\",\"size_bytes\":null,\"note\":\"\"}");
+    }
+
+    @Test
+    void csvQuotesWhatItMust() {
+        assertThat(written(Format.CSV)).isEqualTo("key,size_bytes,note\na,2048,\"x,\"\"y\"\"\t\"\nbase64:/2EK,,\n");
+    }
+
+    @Test
+    void tsvEscapesSoThatItCanBeReadBack() {
+        assertThat(written(Format.TSV)).isEqualTo("key\tsize_bytes\tnote\na\t2048\tx,\"y\"\\t\n\\xffa\\n\t\t\n");
+    }
+
+    @Test
+    void autoIsTsvWhenPipedAndATableOnATerminal() {
+        assertThat(written(Format.AUTO)).isEqualTo(written(Format.TSV));
+        streams.onTerminal();
+        assertThat(written(Format.AUTO)).isEqualTo(written(Format.TABLE));
+    }
+
+    @Test
+    void tablesAreAlignedAndShowUnprintableBytes() {
+        assertThat(written(Format.TABLE)).isEqualTo("""
+                        KEY         SIZE  NOTE
+                        a          2 KiB  x,"y"\\x09
+                        \\xffa\\x0a
+                        """);
+    }
+
+    @Test
+    void onlyTablesLeaveOutWhatIsEmptyInEveryRow() {
+        assertThat(sparse(Format.TABLE)).isEqualTo("""
+                        NODE  VALUE  GROUP
+                        n1
+                        n2           g1
+                        """);
+        assertThat(sparse(Format.TSV)).isEqualTo("node\told_pid\tvalue\tgroup\nn1\t\t\t\nn2\t\t\tg1\n");
+    }
+
+    private String sparse(Format format) {
+        try (Rows rows = shell(format)
+                .rows(
+                        "sample",
+                        Column.text("node"),
+                        Column.number("old_pid"),
+                        Column.bytes("value"),
+                        Column.text("group"))) {
+            rows.row("n1", null, Bytes.of(""), List.of());
+            rows.row("n2", null, Bytes.of(""), List.of("g1"));
+        }
+        return streams.out();
+    }
+
+    /** {@code stty size} says 0 in some terminals. */
+    @Test
+    void aTerminalOfUnknownWidthIsTakenForOneOf80Columns() {
+        streams.onTerminal();
+        assertThat(wide()).isEqualTo("NODE" + " ".repeat(72) + "PID\n" + "n".repeat(74) + "    7\n");
+        streams.env.put("COLUMNS", "90");
+        assertThat(wide()).startsWith("NODE" + " ".repeat(72) + "VERSION  PID\n");
+    }
+
+    private String wide() {
+        try (Rows rows = shell(Format.TABLE)
+                .rows("sample", Column.text("node"), Column.text("version").onlyIfRoom(), Column.number("pid"))) {
+            rows.row("n".repeat(74), "1", 7);
+        }
+        return streams.out();
+    }
+
+    /** jq 1.6 and JavaScript make 4611686018427387904 of this one. */
+    @Test
+    void numbersThatProgramsWouldRoundAreThereAsTextToo() {
+        Json json = new Json().open('{').name("seed").number((1L << 62) + 1);
+        assertThat(json.name("a").number(1L << 53).close('}'))
+                .hasToString(
+                        "{\"seed\":4611686018427387905,\"seed_text\":\"4611686018427387905\",\"a\":9007199254740992}");
+    }
+
+    /** Else it would be read back as bytes. */
+    @Test
+    void aTextInCsvThatLooksLikeBase64IsWrittenInIt() {
+        Shell shell = shell(Format.CSV);
+        try (Rows rows = shell.rows("sample", Column.bytes("value"))) {
+            rows.row((Object) Bytes.of("base64:YQ=="));
+        }
+        assertThat(streams.out()).isEqualTo("value\nbase64:YmFzZTY0OllRPT0=\n");
+    }
+
+    @Test
+    void tsvOnATerminalHasNoControlCharacters() {
+        streams.onTerminal();
+        Shell shell = shell(Format.TSV);
+        try (Rows rows = shell.rows("sample", Column.bytes("value"))) {
+            rows.row((Object) Bytes.of("a\u001b[2J\u009b"));
+        }
+        assertThat(streams.out()).isEqualTo("value\na\\x1b[2J\\xc2\\x9b\n");
+    }
+
+    @Test
+    void headerCanBeLeftOut() {
+        streams.env.put("KVCTL_NO_HEADER", "1");
+        assertThat(written(Format.TSV)).startsWith("a\t2048");
+    }
+
+    @Test
+    void verticalTablesHaveOneLinePerCell() {
+        Shell shell = shell(Format.TABLE);
+        shell.base(shell.base().withOutput(shell.base().output().vertical(true)));
+        write(shell);
+        assertThat(streams.out()).startsWith("-- 1 --\nKEY   a\nSIZE  2 KiB\n");
+    }
+
+    @Test
+    void wideCharactersKeepColumnsAligned() {
+        Shell shell = shell(Format.TABLE);
+        try (Rows rows = shell.rows("sample", Column.text("name"), Column.text("x"))) {
+            rows.row("東京", "1");
+            rows.row("e\u0301", "2");
+        }
+        assertThat(streams.out().lines()).containsExactly("NAME  X", "東京  1", "e\u0301     2");
+    }
+
+    @Test
+    void formatThatACommandCannotGiveIsRefused() {
+        assertThatThrownBy(() -> written(Format.RAW))
+                .isInstanceOf(UserException.class)
+                .extracting(e -> ((UserException) e).code())
+                .isEqualTo(ExitCode.USAGE);
+    }
+
+    @Test
+    void colorsFollowTheOrderOfPrecedence() {
+        streams.terminals = new Console.Terminals(true, true, true);
+        assertThat(colors("auto")).isTrue();
+        streams.env.put("TERM", "dumb");
+        assertThat(colors("auto")).isFalse();
+        streams.env.put("FORCE_COLOR", "1");
+        assertThat(colors("auto")).isTrue();
+        streams.env.put("NO_COLOR", "");
+        assertThat(colors("auto")).as("an empty NO_COLOR is none").isTrue();
+        streams.env.put("NO_COLOR", "1");
+        assertThat(colors("auto")).isFalse();
+        assertThat(colors("always")).isTrue();
+        streams.env.clear();
+        streams.env.put("CLICOLOR", "0");
+        assertThat(colors("auto")).isFalse();
+        streams.piped();
+        streams.env.clear();
+        assertThat(colors("auto")).isFalse();
+        assertThat(colors("never")).isFalse();
+    }
+
+    @Test
+    void terminalDoesNotObeyStoredValues() {
+        byte[] attack = Bytes.of("a\u001b[2Jb\u202ec\u0085");
+        assertThat(Bytes.shown(attack, true)).isEqualTo("a\\x1b[2Jb\\xe2\\x80\\xaec\\xc2\\x85");
+        assertThat(Bytes.shown(Bytes.of("né 東\n"), true)).isEqualTo("né 東\n");
+    }
+
+    @Test
+    void sizesAndDurationsAreShort() {
+        assertThat(SizeText.of(512)).isEqualTo("512 B");
+        assertThat(SizeText.of(4 << 20)).isEqualTo("4 MiB");
+        assertThat(SizeText.of(9_646_899)).isEqualTo("9.2 MiB");
+        assertThat(Durations.parseMs("500ms")).isEqualTo(500);
+        assertThat(Durations.parseMs("1.5s")).isEqualTo(1_500);
+        assertThat(Durations.parseMs("2")).isEqualTo(2_000);
+        assertThat(Durations.parseMs("3m")).isEqualTo(180_000);
+        assertThat(Durations.text(2_040)).isEqualTo("2.0 s");
+        for (String bad : List.of("", "s", "-1s", "1x", "1..2s", "99999h", "1e9")) {
+            assertThatThrownBy(() -> Durations.parseMs(bad)).as(bad).isInstanceOf(UserException.class);
+        }
+    }
+
+    private boolean colors(String choice) {
+        Console console = streams.console();
+        console.color(choice);
+        return console.colorsOut();
+    }
+
+    private String written(Format format) {
+        write(shell(format));
+        return streams.out();
+    }
+
+    private Shell shell(Format format) {
+        streams.outBytes.reset();
+        return new Shell(streams.console(), Settings.of(streams.env).withFormat(format));
+    }
+
+    private static void write(Shell shell) {
+        try (Rows rows =
+                shell.rows("sample", Column.bytes("key"), Column.size("size_bytes", "SIZE"), Column.text("note"))) {
+            rows.row(Bytes.of("a"), 2048, "x,\"y\"\t");
+            rows.row(BINARY, null, "");
+            rows.after("more", true);
+        }
+    }
+}

@@ -1,0 +1,30 @@
+package kvctl.cli.core.output;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+
+final class TextWidthTest {
+    @Test
+    void lettersAndSymbolsTakeTheColumnsThatTerminalsGiveThem() {
+        assertWidth(5, "Delhi", "Köln…", "ki\u0302ln\u0301e", "a\u200bbcde", "🄰🄱🄲🄳🄴");
+        assertWidth(4, "日本", "한국", "ＡＢ", "🇮🇳🇯🇵", "👩\u200d💻", "👍🏽👍", "नमस\u094dते");
+        assertWidth(2, "🚀", "✅", "⚡", "🥭", "👍🏽");
+        assertWidth(1, "❤\ufe0f", "①", "─", "é");
+        assertThat(TextWidth.fit("日本語", 4)).isEqualTo("日… ");
+    }
+
+    private static void assertWidth(int columns, String... texts) {
+        for (String text : texts) {
+            assertThat(TextWidth.of(text)).as(text).isEqualTo(columns);
+        }
+    }
+
+    @Test
+    void textFitsANarrowTerminalByWholeWords() {
+        String text = "The others heard no heartbeat\nfor about half a second.";
+        assertThat(TextWidth.wrapped(text, 20))
+                .containsExactly("The others heard no", "heartbeat for about", "half a second.");
+        assertThat(TextWidth.wrapped("unbreakable word", 5)).containsExactly("unbreakable", "word");
+    }
+}

@@ -1,0 +1,65 @@
+package kvctl.cli.core.shell;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import kvctl.cli.FakeNode;
+import kvctl.cli.TestConsole;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Recorded;
+import kvctl.node.topology.Topology;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Where the commands of a script go after {@code cluster use}. */
+class ChoiceOfClusterTest {
+    private final TestConsole kv = new TestConsole();
+    private final FakeNode first = new FakeNode();
+    private final FakeNode second = new FakeNode();
+
+    @BeforeEach
+    void recordBoth(@TempDir Path home) throws IOException {
+        record(ClusterDir.of(home, "first"), first);
+        record(ClusterDir.of(home, "second"), second);
+        kv.env.put("KVCTL_HOME", home.toString());
+    }
+
+    private static void record(ClusterDir dir, FakeNode node) throws IOException {
+        Topology topology = Topology.parse("t", """
+                cluster: fake
+                nodes: { solo: { port: %s } }
+                groups: { g1: [solo] }
+                """.formatted(node.address().split(":")[1]));
+        dir.write(Recorded.endpoints(topology, 1));
+    }
+
+    @AfterEach
+    void end() throws Exception {
+        first.close();
+        second.close();
+    }
+
+    @Test
+    void aWriteGoesToTheClusterThatWasChosenLast() {
+        assertThat(kv.run("-e", "cluster use first", "-e", "put a 1", "-e", "cluster use second", "-e", "put a 2"))
+                .isZero();
+        assertThat(valueIn("first")).isEqualTo("1");
+        assertThat(valueIn("second")).isEqualTo("2");
+    }
+
+    @Test
+    void aScriptThatHasNamedItsClusterStaysThereAndSaysSo() {
+        assertThat(kv.run("-c", "first", "-e", "cluster use second", "-e", "put a 1"))
+                .isZero();
+        assertThat(kv.err()).contains("In this script they still go to 'first'");
+        assertThat(valueIn("first")).isEqualTo("1");
+    }
+
+    private String valueIn(String cluster) {
+        kv.run("-c", cluster, "get", "a");
+        return kv.out();
+    }
+}

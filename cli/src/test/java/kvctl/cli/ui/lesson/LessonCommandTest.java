@@ -1,0 +1,64 @@
+package kvctl.cli.ui.lesson;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.util.Map;
+import kvctl.cli.Commands;
+import kvctl.cli.FakeNode;
+import kvctl.cli.TestConsole;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.ShardMap;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class LessonCommandTest {
+    @Test
+    void aLessonThatWouldWaitForPausedMovesDoesNotBegin(@TempDir Path home) throws Exception {
+        try (FakeNode node = new FakeNode()) {
+            TestConsole kv = new TestConsole();
+            kv.env.put("KVCTL_CLUSTER", node.address());
+            kv.env.put("KVCTL_HOME", home.toString());
+            node.withShards().steering = new ShardMap.Steering(true, 0);
+            assertThat(kv.run("lesson", "move", "--auto")).isEqualTo(7);
+            assertThat(kv.out()).isEmpty();
+            assertThat(kv.err())
+                    .isEqualTo("This lesson moves a shard, but moves are paused.\nhint: kvctl migrate resume\n");
+        }
+    }
+
+    @Test
+    void aLessonThatFailsSaysWhyAndTheScriptGoesOn(@TempDir Path home) throws Exception {
+        try (FakeNode node = new FakeNode()) {
+            TestConsole kv = new TestConsole();
+            kv.env.put("KVCTL_CLUSTER", node.address());
+            kv.env.put("KVCTL_HOME", home.toString());
+            assertThat(kv.run("-e", "lesson crash --auto", "-e", "echo next", "-e", "get none", "-e", "echo never"))
+                    .isEqualTo(7);
+            assertThat(kv.out()).isEqualTo("next\n");
+            assertThat(kv.err()).contains("Lessons need a group of at least three nodes");
+        }
+    }
+
+    /** A lesson runs many, and each of them has to go to the cluster that -c has named. */
+    @Test
+    void theSettingsOfACommandOutlastThoseThatItRuns() {
+        try (Shell shell = new Shell(new TestConsole().console(), Settings.of(Map.of()))) {
+            shell.apply(shell.settings().withCluster("other"));
+            assertThat(new Commands(shell).runInside("echo", "a")).isZero();
+            assertThat(shell.settings().cluster()).isEqualTo("other");
+        }
+    }
+
+    @Test
+    void aNodeOfAnOlderReleaseIsNotAskedWhatWouldEndTheConnection(@TempDir Path home) throws Exception {
+        try (FakeNode node = new FakeNode()) {
+            TestConsole kv = new TestConsole();
+            kv.env.put("KVCTL_CLUSTER", node.address());
+            kv.env.put("KVCTL_HOME", home.toString());
+            assertThat(kv.run("campaign", "g1", "solo")).isEqualTo(7);
+            assertThat(kv.err()).startsWith("solo runs an older release of kvctl");
+        }
+    }
+}

@@ -1,0 +1,142 @@
+package kvctl.cli.ui.timeline;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import kvctl.cli.FakeNode;
+import kvctl.cli.TestConsole;
+import kvctl.cli.core.monitor.NodeLook;
+import kvctl.protocol.NodeSight;
+import kvctl.protocol.NodeSight.Stretch;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Way;
+import org.junit.jupiter.api.Test;
+
+/** What is told of the way of a request, and of one that did not arrive. */
+class ExplainTest {
+    private static final ShardMap.Group GROUP = new ShardMap.Group(1, "g1", List.of(1, 2, 3), 0);
+    private static final ShardMap MAP = new ShardMap(
+            1,
+            1,
+            "id",
+            new int[] {1, 1},
+            new int[2],
+            List.of(GROUP),
+            List.of(
+                    new ShardMap.Node(1, "n1", "127.0.0.1", 7101),
+                    new ShardMap.Node(2, "n2", "127.0.0.1", 7102),
+                    new ShardMap.Node(3, "n3", "127.0.0.1", 7103)),
+            ShardMap.Steering.FREE);
+
+    private static final Way WAY = new Way(
+            1,
+            41,
+            3,
+            List.of(
+                    new Way.Step("taken", 0, 50),
+                    new Way.Step("sent", 0, 250),
+                    new Way.Step("saved", 0, 2_250),
+                    new Way.Step("has", 1, 3_000),
+                    new Way.Step("committed", 0, 3_000),
+                    new Way.Step("applied", 0, 3_300),
+                    new Way.Step("answered", 0, 3_320),
+                    new Way.Step("has", 3, 4_020)));
+
+    private final TestConsole kv = new TestConsole();
+
+    private static long sum(List<WayDrawing.Span> spans) {
+        return spans.stream()
+                .filter(span -> !span.late())
+                .mapToLong(WayDrawing.Span::us)
+                .sum();
+    }
+
+    @Test
+    void theSpansAddUpToWhatTheClientMeasured() {
+        assertThat(sum(WayDrawing.spans(WAY, 2, 4_000))).isEqualTo(4_000);
+        assertThat(sum(WayDrawing.spans(WAY, 2, 3_310)))
+                .as("the answer was there before the node looked at its clock")
+                .isEqualTo(3_310);
+        assertThat(sum(WayDrawing.spans(Way.UNKNOWN, 2, 4_000))).isEqualTo(4_000);
+        assertThat(WayDrawing.spans(WAY, 2, 4_000)).allMatch(span -> span.us() >= 0);
+    }
+
+    @Test
+    void eachStepIsALineAndWhoWasNotWaitedForComesLast() {
+        kv.env.put("COLUMNS", "75");
+        List<String> lines = new WayDrawing(kv.console(), MAP).draw(WayDrawing.spans(WAY, 2, 4_000), true);
+        assertThat(String.join("\n", lines).stripIndent()).isEqualTo("""
+                        0.680 ms  n2  network and client                ####
+                        0.050 ms  n2  receives the request
+                        0.200 ms  n2  sends the entry to its followers  #
+                        2.000 ms  n2  saves the entry                   ###########
+                        0.750 ms  n1  confirms that it saved it, too    ####
+                        0.000 ms  n2  commits it: a majority has it
+                        0.300 ms  n2  applies it                        ##
+                        0.020 ms  n2  answers
+                        4.000 ms  total
+                        0.700 ms  n3  confirms that it saved it, too (time since the answer)""");
+    }
+
+    private static NodeLook look(
+            int nodeId, String role, long commitIndex, long lastIndex, List<NodeSight.Peer> peers) {
+        NodeSight.Replica replica = new NodeSight.Replica(
+                1,
+                role,
+                3,
+                0,
+                0,
+                0,
+                0,
+                commitIndex,
+                commitIndex,
+                1,
+                lastIndex,
+                List.of(new Stretch(1, 3)),
+                0,
+                0,
+                peers);
+        return new NodeLook(new NodeSight(nodeId, 0, List.of(replica), List.of()), false, null);
+    }
+
+    private static String stands(NodeLook one, NodeLook two, NodeLook three) {
+        Map<ShardMap.Node, NodeLook> looks = new LinkedHashMap<>();
+        looks.put(MAP.nodes().get(0), one);
+        looks.put(MAP.nodes().get(1), two);
+        looks.put(MAP.nodes().get(2), three);
+        return OpenEntry.text(GROUP, WAY, looks);
+    }
+
+    @Test
+    void anEntryWithoutAMajorityIsSaidToStayOpenWhereItIs() {
+        NodeLook down = new NodeLook(null, false, null);
+        NodeLook alone = look(2, "pre-candidate", 40, 41, List.of());
+        assertThat(stands(down, alone, down))
+                .isEqualTo("Entry 41 is on n2, but not committed: 2 of 3 nodes do not respond.");
+        NodeLook behind = look(1, "follower", 40, 40, List.of());
+        assertThat(stands(behind, alone, behind))
+                .isEqualTo("Entry 41 is on n2, but not committed: a majority does not have it yet.");
+        List<NodeSight.Peer> peers =
+                List.of(new NodeSight.Peer(1, 40, 42, false), new NodeSight.Peer(3, 40, 42, false));
+        assertThat(stands(behind, look(2, "leader", 40, 41, peers), behind)).endsWith("2 of 3 nodes do not respond.");
+        assertThat(stands(down, look(2, "leader", 41, 41, List.of()), down)).startsWith("Entry 41 is committed: ");
+        assertThat(stands(behind, down, behind)).isEqualTo("No node that responds has entry 41 of term 3.");
+    }
+
+    @Test
+    void anOlderNodeGetsNoWriteWhoseWayItCouldNotTell() throws IOException {
+        try (FakeNode node = new FakeNode()) {
+            kv.env.put("KVCTL_CLUSTER", node.address());
+            assertThat(kv.run("explain", "put", "a", "1")).isEqualTo(7);
+            assertThat(kv.err()).startsWith("solo runs an older release, which can't explain a request.\n");
+            assertThat(kv.run("get", "a")).isEqualTo(3);
+            assertThat(kv.run("explain", "put", "a")).isEqualTo(2);
+            assertThat(kv.run("explain", "put", "a", "-")).isEqualTo(2);
+            assertThat(kv.run("explain", "get", "a", "1")).isEqualTo(2);
+            assertThat(kv.run("explain", "scan", "a")).isEqualTo(2);
+        }
+    }
+}

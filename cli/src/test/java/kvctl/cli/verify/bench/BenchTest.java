@@ -1,0 +1,125 @@
+package kvctl.cli.verify.bench;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import kvctl.cli.SimulatedShell;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** What {@code kvctl bench} sends and counts, on virtual time. Signals and a fixed pace are in {@code BenchIT}. */
+final class BenchTest {
+    private SimulatedShell kvctl;
+
+    @BeforeEach
+    void up(@TempDir Path home) {
+        kvctl = new SimulatedShell(3, 3, home);
+    }
+
+    @AfterEach
+    void down() {
+        kvctl.close();
+    }
+
+    @Test
+    void itMeasuresAndTellsWhatItDid() throws IOException {
+        JsonNode json = bench("--ops 500 --clients 8 --mix 40/60 --keys 50 --warmup 0");
+
+        assertThat(json.get("schema").asText()).isEqualTo("kvctl/bench/1");
+        assertThat(json.get("ops").asLong()).isEqualTo(500);
+        assertThat(json.get("reads").asLong() + json.get("writes").asLong()).isEqualTo(500);
+        assertThat(json.get("reads").asLong()).isBetween(120L, 280L);
+        assertThat(json.get("errors").asLong()).isZero();
+        assertThat(json.get("unknown").asLong()).isZero();
+        assertThat(json.get("ops_per_s").asLong()).isPositive();
+        for (String op : List.of("", "read_", "write_")) {
+            assertThat(Stream.of("p50_us", "p90_us", "p99_us", "p999_us", "max_us")
+                            .map(name -> json.get(op + name).asLong()))
+                    .as(op + "percentiles of %s", json)
+                    .isSorted()
+                    .allMatch(us -> us > 0);
+        }
+        assertThat(json.get("longest_gap_ms").asLong())
+                .isBetween(0L, json.get("duration_ms").asLong() + 1);
+        assertThat(json.get("clients").asLong()).isEqualTo(8);
+        assertThat(keys("bench:"))
+                .isNotEmpty()
+                .hasSizeLessThanOrEqualTo(50)
+                .allMatch(key -> key.matches("bench:[0-9]{10}"));
+    }
+
+    @Test
+    void aWriteTakesAsLongAsTheWayToAFollowerAndBack() throws IOException {
+        kvctl.run("delay all 20ms").succeeds();
+
+        JsonNode json = bench("--ops 50 --clients 1 --mix 0/100 --warmup 0");
+
+        assertThat(json.get("write_p50_us").asLong()).isBetween(40_000L, 45_000L);
+    }
+
+    @Test
+    void fillPutsEveryKeyOnce() throws IOException {
+        JsonNode json = bench("--fill --keys 3000 --prefix fill:");
+
+        assertThat(json.get("fill").asBoolean()).isTrue();
+        assertThat(json.get("writes").asLong()).isEqualTo(3000);
+        assertThat(json.get("reads").asLong()).isZero();
+        assertThat(keys("fill:")).hasSize(3000).contains("fill:00000000000", "fill:00000002999");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"--fill --keys 4", "--ops 4 --warmup 0"})
+    void withoutAMajorityItFails(String options) {
+        kvctl.run("kill n1 n2");
+
+        assertThat(kvctl.run("bench --timeout 3s " + options).code()).isIn(4, 5, 6);
+    }
+
+    @Test
+    void aTimeWithoutAMajorityIsAGapAndErrors() throws IOException {
+        kvctl.run("delay all 5ms").succeeds(); // Else a second of virtual time has many thousand requests.
+        kvctl.cluster().later(300, () -> kvctl.cluster().kill(List.of("n1", "n2")));
+
+        SimulatedShell.Ran ran = kvctl.run("bench --duration 5s --warmup 0 --clients 4 --timeout 1s -o json");
+
+        JsonNode json = new ObjectMapper().readTree(ran.succeeds().out());
+        assertThat(json.get("errors").asLong() + json.get("unknown").asLong()).isPositive();
+        assertThat(json.get("longest_gap_ms").asLong()).isBetween(4_600L, 4_800L);
+        assertThat(ran.err()).contains("failed: ");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"D, reads", "E, scans", "F, rmws"})
+    void workloadsOfYcsbFindTheirKeys(String workload, String most) throws IOException {
+        JsonNode json = bench("--ycsb " + workload + " --ops 200 --keys 100 --warmup 0 --prefix ycsb:");
+
+        assertThat(json.get("ycsb").asText()).isEqualTo(workload);
+        assertThat(json.get("ops").asLong()).isEqualTo(200);
+        assertThat(json.get("not_found").asLong()).isZero();
+        assertThat(json.get(most).asLong()).as("%s", json).isGreaterThan(60);
+    }
+
+    private JsonNode bench(String options) throws IOException {
+        SimulatedShell.Ran ran = kvctl.run("bench -o json " + options).succeeds();
+        assertThat(ran.err()).isEmpty();
+        return new ObjectMapper().readTree(ran.out());
+    }
+
+    private List<String> keys(String prefix) {
+        return kvctl.run("scan --keys-only --no-header " + prefix)
+                .succeeds()
+                .out()
+                .lines()
+                .map(line -> line.substring(0, line.indexOf('\t')))
+                .toList();
+    }
+}

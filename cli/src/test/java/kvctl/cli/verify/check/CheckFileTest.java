@@ -1,0 +1,162 @@
+package kvctl.cli.verify.check;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.zip.GZIPOutputStream;
+import kvctl.cli.TestConsole;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** {@code check FILE}: what becomes of histories that others wrote. No cluster is needed. */
+final class CheckFileTest {
+    private static final String FROM_ZERO = """
+            0\tinvoke\tread\tnil
+            0\tok\tread\t0
+            0\tinvoke\tcas\t[0 1]
+            0\tok\tcas\t[0 1]
+            """;
+
+    private final TestConsole kv = new TestConsole();
+
+    @TempDir
+    Path dir;
+
+    @BeforeEach
+    void home() {
+        kv.env.put("KVCTL_HOME", dir.resolve("home").toString());
+    }
+
+    @Test
+    void aHistoryComesFromStandardInputInAnyEncoding() {
+        String text = "0\tinvoke\twrite\tM\u00fcnchen\r\n0\tok\twrite\tM\u00fcnchen\r\n";
+        for (String each : new String[] {text, "\ufeff" + text}) {
+            kv.in = each.getBytes(StandardCharsets.UTF_8);
+            assertThat(kv.run("check", "-")).as(kv.err()).isZero();
+            kv.in = each.getBytes(StandardCharsets.UTF_16LE);
+            assertThat(kv.run("check", "-")).as(kv.err()).isZero();
+            kv.in = each.getBytes(StandardCharsets.UTF_16BE);
+            assertThat(kv.run("check", "-")).as(kv.err()).isZero();
+            assertThat(kv.out()).contains("\nok\t1\t");
+        }
+        kv.in = text.getBytes(StandardCharsets.ISO_8859_1);
+        assertThat(kv.run("check", "-")).isEqualTo(2);
+        assertThat(kv.err())
+                .isEqualTo("standard input: line 1, column 17: the byte 0xFC is not UTF-8: save the text as UTF-8\n");
+    }
+
+    @Test
+    void whatWasThereAtFirstIsAskedForWhereTheVerdictDependsOnIt() {
+        kv.input(FROM_ZERO);
+        assertThat(kv.run("check", "-")).isEqualTo(12);
+        assertThat(kv.out()).contains("\nunknown\t").contains("--initial 0").contains("--initial nil");
+        assertThat(kv.run("check", "-", "--initial", "0")).isZero();
+        assertThat(kv.run("check", "-", "--initial", "nil")).isEqualTo(11);
+    }
+
+    @Test
+    void onATerminalTheReasonStandsBelowTheTable() {
+        kv.onTerminal();
+        kv.input(FROM_ZERO);
+        assertThat(kv.run("check", "-", "--initial", "nil")).isEqualTo(11);
+        assertThat(kv.out().lines().toList()).hasSize(3).last().asString().contains("fit in no order");
+        assertThat(kv.out().lines().limit(2)).allMatch(line -> line.length() <= 80);
+    }
+
+    @Test
+    void whatIsNotUnderstoodIsRefusedInOneLine() {
+        kv.input("{:process 0, :type :invoke, :f :txn, :value [[:append 5 1]]}");
+        assertThat(kv.run("check", "-")).isEqualTo(2);
+        assertThat(kv.err())
+                .isEqualTo("standard input: line 1, column 1: :f :txn is not one of :read, :write, :cas, :append, "
+                        + ":delete\n");
+    }
+
+    /** Curly quotes hid a violation, and an invisible character made one. */
+    @Test
+    void noVerdictRestsOnACharacterThatAProgramPutThere() {
+        String written = "{:process 0 :type :invoke :f :write :value [\"k\" \"1\"]}\n"
+                + "{:process 0 :type :ok :f :write :value [\"k\" \"1\"]}\n";
+        String read =
+                "{:process 1 :type :invoke :f :read :value [K nil]}\n{:process 1 :type :ok :f :read :value [K nil]}\n";
+        kv.input(written + read.replace("K", "\"k\""));
+        assertThat(kv.run("check", "-")).isEqualTo(11);
+        kv.input(written + read.replace("K", "\u201ck\u201d"));
+        assertThat(kv.run("check", "-")).isEqualTo(2);
+        assertThat(kv.err())
+                .isEqualTo(
+                        "standard input: line 3, column 44: \u201c (U+201C) has no meaning here: type \" instead, or "
+                                + "put the whole value between two \" if it is part of the value\n");
+        kv.input("0\tinvoke\twrite\t1\n0\tok\twrite\t1\n0\tinvoke\tread\tnil\n0\tok\tread\t1\u200b\n");
+        assertThat(kv.run("check", "-")).isEqualTo(2);
+        assertThat(kv.err())
+                .startsWith("standard input: line 4, column 12: U+200B (zero width space) has no meaning here");
+    }
+
+    @Test
+    void theReportIsNamedAndHasNoEmptySection() throws Exception {
+        kv.input(FROM_ZERO);
+        Path report = dir.resolve("report.html");
+        assertThat(kv.run("check", "-", "--initial", "0", "--report", report.toString()))
+                .isZero();
+        assertThat(kv.err()).isEqualTo("The report is in " + report + ".\n");
+        assertThat(Files.readString(report))
+                .doesNotContainPattern("</h2>\\s*(<noscript>.*)?\\s*(<p id=.broken.></p>\\s*)?</section>");
+    }
+
+    @Test
+    void aFolderThatIsMissingIsFoundBeforeTheWork() {
+        Path report = dir.resolve("none/report.html");
+        assertThat(kv.run("check", "run", "--for", "1s", "--report", report.toString()))
+                .isEqualTo(2);
+        assertThat(kv.err())
+                .startsWith("Cannot write " + report + ": there is no folder " + report.getParent() + ".\n");
+        assertThat(kv.run("check", "run", "--for", "1s", "--history", report.toString()))
+                .isEqualTo(2);
+    }
+
+    @Test
+    void theVerdictIsToldAlsoIfTheReportCannotBeWritten() {
+        kv.input(FROM_ZERO);
+        assertThat(kv.run("check", "-", "--initial", "0", "--report", "/dev/full"))
+                .isEqualTo(13);
+        assertThat(kv.out()).contains("\nok\t2\t");
+        assertThat(kv.err()).startsWith("Cannot write /dev/full: ");
+    }
+
+    @Test
+    void severalFilesAreOneHistoryAndWhatIsWrongInOneIsToldOfIt() throws Exception {
+        Path reader = dir.resolve("reader.csv");
+        Path writer = dir.resolve("writer.csv");
+        Files.writeString(reader, "time,process,type,f,value\n30,0,invoke,read,\n40,0,ok,read,1\n");
+        Files.writeString(writer, "time,process,type,f,value\n10,0,invoke,write,1\n20,0,ok,write,1\n");
+        assertThat(kv.run("check", reader.toString(), writer.toString())).isZero();
+        assertThat(kv.out()).contains("\nok\t2\t");
+        assertThat(kv.err()).isEqualTo("The events were sorted by time.\n");
+        Files.writeString(writer, "time,process,type,f,value\n10,0,invoke,write,1\n20,0,okay,write,1\n");
+        assertThat(kv.run("check", reader.toString(), writer.toString())).isEqualTo(2);
+        assertThat(kv.err()).startsWith(writer + ": line 3, column 1: :type :okay is not one of");
+        assertThat(kv.run("check", reader.toString(), dir.resolve("none").toString()))
+                .isEqualTo(2);
+        assertThat(kv.err()).isEqualTo("There is no file " + dir.resolve("none") + ".\n");
+        assertThat(kv.run("check", reader.toString(), dir.toString())).isEqualTo(2);
+        assertThat(kv.err()).isEqualTo("Cannot read " + dir + ": it is a folder.\n");
+    }
+
+    @Test
+    void whatIsNoTextIsNamed() throws Exception {
+        assertThat(kv.run("check", dir.toString())).isEqualTo(2);
+        assertThat(kv.err()).isEqualTo("Cannot read " + dir + ": it is a folder.\n");
+        Path packed = dir.resolve("history.edn.gz");
+        try (OutputStream out = new GZIPOutputStream(Files.newOutputStream(packed))) {
+            out.write(FROM_ZERO.getBytes(StandardCharsets.UTF_8));
+        }
+        assertThat(kv.run("check", packed.toString())).isEqualTo(2);
+        assertThat(kv.err())
+                .isEqualTo(packed + ": line 1, column 1: this file is compressed: unpack it first, with gunzip\n");
+    }
+}

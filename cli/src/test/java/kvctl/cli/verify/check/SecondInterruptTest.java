@@ -1,0 +1,71 @@
+package kvctl.cli.verify.check;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import java.util.List;
+import java.util.Map;
+import kvctl.cli.Commands;
+import kvctl.cli.FakeNode;
+import kvctl.cli.TestConsole;
+import kvctl.cli.command.cluster.LocalProcesses;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Stop;
+import kvctl.cli.verify.workload.Subject;
+import kvctl.cli.verify.workload.Troubles;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** At the prompt the second Ctrl-C interrupts the thread of the command. */
+final class SecondInterruptTest {
+    private final TestConsole kv = new TestConsole();
+
+    @AfterEach
+    void forget() {
+        Thread.interrupted();
+    }
+
+    @Test
+    void anInterruptIsNoBug() {
+        try (Shell shell = new Shell(kv.console(), Settings.of(Map.of()))) {
+            UserException known = shell.errors().known(new InterruptedException());
+            assertThat(known.code()).isEqualTo(ExitCode.INTERRUPTED);
+            assertThat(known).hasMessage("Cancelled.");
+        }
+    }
+
+    @Test
+    void aStopThatWasAskedForIsKnownAlsoIfItIsAskedForInAHurry() {
+        Thread command = Thread.currentThread();
+        try (Shell shell = new Shell(kv.console(), Settings.of(Map.of()));
+                Stop stop = new Stop(shell)) {
+            new Thread(() -> {
+                        await().until(() -> command.getState() == Thread.State.TIMED_WAITING);
+                        shell.cancel();
+                        command.interrupt();
+                    })
+                    .start();
+            assertThat(stop.await(60_000)).isTrue();
+        }
+    }
+
+    @Test
+    void whoDoesNotWaitForANemesisToHealIsNotToldThatAllIsHealed() throws Exception {
+        try (FakeNode node = new FakeNode()) {
+            kv.env.put("KVCTL_CLUSTER", node.address());
+            try (Shell shell = new Shell(kv.console(), Settings.of(kv.env));
+                    Subject cluster = new Subject(shell, new Commands(shell), new Troubles(), LocalProcesses::new)) {
+                Nemesis nemesis = new Nemesis(new Schedule(List.of()), cluster, told -> {});
+                Thread.currentThread().interrupt();
+                assertThatThrownBy(nemesis::close)
+                        .isInstanceOf(UserException.class)
+                        .hasMessageContaining("may still be in force");
+                nemesis.close();
+            }
+        }
+    }
+}

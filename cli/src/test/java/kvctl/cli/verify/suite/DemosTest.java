@@ -1,0 +1,16 @@
+package kvctl.cli.verify.suite;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+final class DemosTest {
+    @Test
+    void answersStandBelowEachOtherWhateverTheNodesAreCalled() {
+        List<String> nodes = List.of("delhi", "chennai");
+        String stale = "get demo:city --read stale --from chennai";
+        assertThat(Demos.padded(stale, "demo:city", nodes)).isEqualTo(stale);
+        assertThat(Demos.padded("put demo:city Agra", "demo:city", nodes)).hasSameSizeAs(stale);
+    }
+}

@@ -1,0 +1,74 @@
+package kvctl.cli.verify.suite;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.lang.reflect.Method;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import kvctl.cli.verify.harness.Scenario;
+import kvctl.node.mutants.Mutant;
+import kvctl.node.mutants.Sources;
+import kvctl.node.mutants.World;
+import kvctl.sim.SeedRange;
+import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * The cases that {@code kvctl verify} does to running nodes, on virtual time. -Dkvctl.case=WORD takes those that the word
+ * means there, -Dkvctl.seeds=N the first N seeds, -Dkvctl.seed=N only that one.
+ */
+final class SimulatedCasesTest {
+    private static final SeedRange SEEDS = SeedRange.asked(System.getProperties(), 3);
+
+    @TestFactory
+    Stream<DynamicTest> everyCasePasses() {
+        String only = System.getProperty("kvctl.case");
+        return (only == null ? Catalogue.all() : Catalogue.find(List.of(only)))
+                .stream()
+                        .filter(Scenario::isReal)
+                        .map(each -> DynamicTest.dynamicTest(
+                                each.fullName(), () -> SEEDS.seeds().forEach(seed -> SimulatedCase.run(each, seed))));
+    }
+
+    @Test
+    void theSameSeedIsTheSameRun() {
+        long hash = SimulatedCase.run("UnreliableChurn", 7);
+        assertThat(SimulatedCase.run("UnreliableChurn", 7)).isEqualTo(hash);
+        assertThat(SimulatedCase.run("UnreliableChurn", 8)).isNotEqualTo(hash);
+    }
+
+    /** Bugs of mutants.txt, and a case that breaks on them. */
+    @Tag("long")
+    @ParameterizedTest
+    @CsvSource({
+        "entries that a minority has are committed, raft/FollowerFailure",
+        "changes since the copy are not sent, shardkv/Concurrent1",
+        "a repeat is executed, kvsrv/UnreliableNet"
+    })
+    void aPlantedBugIsFound(String bug, String name) throws Exception {
+        Mutant mutant = Mutant.all().stream()
+                .filter(each -> each.name().equals(bug))
+                .findFirst()
+                .orElseThrow();
+        try (Sources sources = new Sources()) {
+            Map<String, byte[]> planted = sources.compile(mutant.file(), mutant.source(Path.of("..")));
+            Method run = Class.forName(SimulatedCase.class.getName(), true, new World(planted))
+                    .getMethod("run", String.class, long.class);
+            assertThatThrownBy(() -> {
+                        for (long seed = 1; seed <= 3; seed++) {
+                            run.invoke(null, name, seed);
+                        }
+                    })
+                    .cause()
+                    .satisfies(found ->
+                            assertThat(found.getClass().getSimpleName()).isIn("Failed", "Breach"));
+        }
+    }
+}

@@ -1,0 +1,197 @@
+package kvctl.e2e;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.File;
+import java.io.IOException;
+import java.net.URI;
+import java.net.URLEncoder;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import kvctl.cluster.local.ClusterDir;
+import org.awaitility.core.ThrowingRunnable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** examples/monitoring in a real Prometheus, which watches a real cluster. */
+@Tag("full")
+@Timeout(value = 20, unit = TimeUnit.MINUTES)
+final class AlertsIT {
+    private static final Path EXAMPLES =
+            Path.of("../examples/monitoring").toAbsolutePath().normalize();
+    private static final Pattern ALERT = Pattern.compile("\"alertname\":\"Kvctl(\\w+)\"");
+    private static final Pattern PANEL_QUERY = Pattern.compile("(?m)\"expr\": \"(.*)\",?$");
+    private static final HttpClient HTTP = HttpClient.newHttpClient();
+
+    @TempDir
+    Path temp;
+
+    private Kvctl kvctl;
+    private Process prometheus;
+    private String address;
+
+    @BeforeEach
+    void needsPrometheus() {
+        for (String program : List.of("prometheus", "promtool")) {
+            boolean isThere = Stream.of(System.getenv("PATH").split(File.pathSeparator, -1))
+                    .anyMatch(folder -> Files.isExecutable(Path.of(folder, program)));
+            assumeTrue(isThere, program + " is not installed");
+        }
+    }
+
+    @AfterEach
+    void leaveNothing() throws Exception {
+        if (prometheus != null) {
+            prometheus.destroyForcibly().waitFor();
+        }
+        if (kvctl != null) {
+            kvctl.cleanUp();
+        }
+    }
+
+    @Test
+    void theRulesPassTheirOwnTests() throws Exception {
+        assertThat(promtool(
+                        "", "test", "rules", EXAMPLES.resolve("alerts-test.yml").toString()))
+                .contains("SUCCESS");
+    }
+
+    @Test
+    void alertsFireWhenTheRoomTheLeaderAndTheDisksAreTakenAway() throws Exception {
+        kvctl = new Kvctl(temp.resolve("home"));
+        kvctl.up("--name", "demo", "--groups", "1");
+        startPrometheus();
+        awaitFiring("BackupIsOld");
+        kvctl.run("-e", "put city Delhi", "-e", "get city", "-e", "backup " + temp.resolve("demo.backup"))
+                .succeeds();
+        awaitQuiet();
+        assertThat(promtool(get("127.0.0.1:" + kvctl.basePort(), "/metrics"), "check", "metrics"))
+                .isEmpty();
+        everyPanelHasData();
+
+        kvctl.run("disk", "n1", "full").succeeds();
+        awaitFiring("NodeIsFull", "FaultIsActive");
+        assertThat(kvctl.run("doctor").fails(10).out()).contains("n1 is full");
+        kvctl.run("heal").succeeds();
+        awaitQuiet();
+
+        kvctl.run("-e", "transfer g1 n1", "-e", "kill n1").succeeds();
+        awaitFiring("NodeIsDown", "PeerIsOutOfReach", "GroupCannotLoseANode");
+        kvctl.run("kill", "n2").succeeds();
+        awaitFiring("GroupHasNoLeader", "GroupHasNoMajority");
+
+        for (String node : List.of("n1", "n2")) {
+            Path data = kvctl.cluster("demo").dataDir(node);
+            ClusterDir.deleteTree(data);
+            Files.delete(data.resolveSibling("origin"));
+            Files.delete(data.resolveSibling("origin.copy"));
+        }
+        kvctl.run("start", "n1", "n2", "--wait", "0").succeeds();
+        soon(() -> assertThat(firing())
+                .contains("DiskIsLost", "GroupHasNoMajority")
+                .doesNotContain("NodeIsDown"));
+        soon(() -> assertThat(kvctl.run("doctor").fails(10).out()).contains("lost most of their disks"));
+
+        kvctl.run("kill", "all").succeeds();
+        awaitFiring("GroupIsSilent");
+    }
+
+    /** With the files as they stand, but for the ports and the waits: alerts-test.yml checks those on a clock of its own. */
+    private void startPrometheus() throws IOException {
+        String config = Files.readString(EXAMPLES.resolve("prometheus.yml")).replace("15s", "2s");
+        for (int i = 0; i < 3; i++) {
+            config = config.replace(":" + (7101 + i) + "\"", ":" + (kvctl.basePort() + i) + "\"");
+        }
+        Files.writeString(temp.resolve("prometheus.yml"), config);
+        String rules = Files.readString(EXAMPLES.resolve("alerts.yml"));
+        Files.writeString(temp.resolve("alerts.yml"), rules.replaceAll("for: \\w+", "for: 2s"));
+        address = "127.0.0.1:" + (kvctl.basePort() + 3);
+        prometheus = new ProcessBuilder(
+                        "prometheus",
+                        "--config.file=prometheus.yml",
+                        "--storage.tsdb.path=series",
+                        "--web.listen-address=" + address)
+                .directory(temp.toFile())
+                .redirectErrorStream(true)
+                .redirectOutput(temp.resolve("prometheus.log").toFile())
+                .start();
+    }
+
+    /** But for the panel of certificates, which this cluster has none of. */
+    private void everyPanelHasData() throws IOException {
+        List<String> queries = PANEL_QUERY
+                .matcher(Files.readString(EXAMPLES.resolve("dashboard.json")))
+                .results()
+                .map(found -> found.group(1)
+                        .replace("\\\"", "\"")
+                        .replace("$job", "kvctl")
+                        .replace("$__rate_interval", "1m"))
+                .toList();
+        assertThat(queries).hasSizeGreaterThan(15);
+        for (String query : queries) {
+            soon(() -> assertThat(query(query))
+                    .as(query)
+                    .contains(query.contains("certificate") ? "\"success\"" : "\"value\""));
+        }
+    }
+
+    private static void soon(ThrowingRunnable assertion) {
+        await().atMost(Duration.ofMinutes(2))
+                .pollInterval(Duration.ofMillis(300))
+                .ignoreExceptionsInstanceOf(IOException.class)
+                .untilAsserted(assertion);
+    }
+
+    private void awaitFiring(String... alerts) {
+        soon(() -> assertThat(firing()).contains(alerts));
+    }
+
+    /** Pauses, elections and the trend of free space are those of the test's machine, and are remembered for minutes. */
+    private void awaitQuiet() {
+        soon(() -> assertThat(firing()).isSubsetOf("NodePauses", "LeadersKeepChanging", "NodeHasLittleRoom"));
+    }
+
+    private List<String> firing() throws IOException, InterruptedException {
+        return ALERT.matcher(query("ALERTS{alertstate=\"firing\"}"))
+                .results()
+                .map(found -> found.group(1))
+                .toList();
+    }
+
+    private String query(String query) throws IOException, InterruptedException {
+        return get(address, "/api/v1/query?query=" + URLEncoder.encode(query, UTF_8));
+    }
+
+    private static String get(String from, String path) throws IOException, InterruptedException {
+        HttpRequest request =
+                HttpRequest.newBuilder(URI.create("http://" + from + path)).build();
+        return HTTP.send(request, HttpResponse.BodyHandlers.ofString()).body();
+    }
+
+    /** What it says; it has to succeed. */
+    private String promtool(String input, String... words) throws IOException, InterruptedException {
+        Process process = new ProcessBuilder(
+                        Stream.concat(Stream.of("promtool"), Stream.of(words)).toList())
+                .redirectInput(Files.writeString(temp.resolve("input"), input).toFile())
+                .redirectErrorStream(true)
+                .start();
+        String said = new String(process.getInputStream().readAllBytes(), UTF_8);
+        assertThat(process.waitFor()).as(said).isZero();
+        return said;
+    }
+}

@@ -1,0 +1,167 @@
+package kvctl.e2e;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import kvctl.client.KvClient;
+import kvctl.protocol.Shards;
+import kvctl.storage.Identity;
+import kvctl.storage.Seal;
+import kvctl.storage.Storage;
+import kvctl.storage.StorageConfig;
+import kvctl.storage.Tables;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Keys of three groups go into a file while they are written, and into a cluster of another shape. */
+@Timeout(value = 20, unit = TimeUnit.MINUTES)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+final class BackupIT {
+    private static final String KEYS = System.getProperty("kvctl.backup.keys", "3000");
+
+    @TempDir
+    private static Path temp;
+
+    private static Kvctl kvctl;
+
+    @BeforeAll
+    static void up() throws Exception {
+        kvctl = new Kvctl(temp.resolve("home"));
+        kvctl.up("--name", "three", "--groups", "3");
+        kvctl.run("bench", "--fill", "--keys", KEYS, "--prefix", "k:", "--clients", "64")
+                .succeeds();
+        kvctl.run("-e", "put k:7 seven", "-e", "put ending x --ttl 2h").succeeds();
+        kvctl.run("put", "gone", "x").succeeds();
+        kvctl.run("delete", "gone").succeeds();
+    }
+
+    @AfterAll
+    static void leaveNothing() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    @Order(2)
+    @Test
+    void allKeysComeBackInAnotherTopology() throws Exception {
+        kvctl.run("-e", "start all", "-e", "wait healthy").succeeds();
+        String file = temp.resolve("all.backup").toString();
+        String saved = keysAndValues();
+        long gone = version("gone");
+        try (KvClient client = Kvctl.client(kvctl.basePort())) {
+            Appender writer = Appender.start(client, "log", 5);
+            await().atMost(1, TimeUnit.MINUTES).until(() -> writer.acknowledged() >= 3);
+            assertThat(kvctl.run("-q", "backup", file).succeeds().out()).isEmpty();
+            assertThat(kvctl.run("-q", "backup", file, "-o", "json").succeeds().out())
+                    .startsWith("{\"schema\":\"kvctl/backup/1\"");
+            writer.stopAndVerify();
+        }
+        assertThat(kvctl.run("cluster", "verify").succeeds().err()).contains("All replicas are equal: ");
+
+        kvctl.run("cluster", "down").succeeds();
+        Path one = Files.writeString(temp.resolve("one.yaml"), """
+                cluster: one
+                shards: 5
+                base_port: %d
+                nodes: { a: }
+                groups: { only: [a] }
+                """.formatted(kvctl.basePort()));
+        kvctl.up("-f", one.toString());
+        byte[] bytes = Files.readAllBytes(Path.of(file));
+        bytes[bytes.length / 2] ^= 1;
+        Path damaged = Files.write(temp.resolve("damaged.backup"), bytes);
+        assertThat(kvctl.run("restore", damaged.toString()).fails(8).err())
+                .startsWith(damaged + " is damaged in part ")
+                .contains("Nothing was restored.");
+        assertThat(kvctl.run("scan", "--count").succeeds().out()).isEqualTo("0\n");
+
+        kvctl.run("restore", file).succeeds();
+        assertThat(keysAndValues()).isEqualTo(saved);
+        assertThat(new String(kvctl.run("get", "log").succeeds().out().getBytes(UTF_8), UTF_8))
+                .startsWith("1;2;3;");
+        assertThat(version("gone")).isGreaterThan(gone);
+        assertThat(Long.parseLong(kvctl.run("ttl", "ending").succeeds().out().strip()))
+                .isBetween(3_600L, 7_199L);
+        assertThat(kvctl.run("restore", file).fails(7).err()).contains("a restore needs an empty one");
+        kvctl.run("delete", "log").succeeds();
+        kvctl.run("restore", file, "--missing").succeeds();
+        kvctl.run("get", "log").succeeds();
+        assertThat(keysAndValues()).isEqualTo(saved);
+    }
+
+    /** Returns the output of a scan without its version column, because restored keys get new versions. */
+    private static String keysAndValues() throws Exception {
+        return kvctl.run("scan", "k:").succeeds().out().replaceAll("(?m)^(k:[^\t]*)\t\\d+\t", "$1\t");
+    }
+
+    /** A row that is sound by itself and not the one that the others have; then one that is not sound. */
+    @Order(1)
+    @Tag("long")
+    @Test
+    void aReplicaThatDiffersIsNamedAndRepairedFromTheOthers() throws Exception {
+        change("n3", "k:7", true);
+        Kvctl.Ran differs = kvctl.run("cluster", "verify").fails(11);
+        assertThat(differs.out().lines().skip(1))
+                .hasSize(3)
+                .allMatch(line -> line.contains("\tk:7\tn"))
+                .anyMatch(line -> line.matches("g\\d\t\\d+\tk:7\tn3\t1\t7"));
+        assertThat(differs.err()).contains("The replicas of 1 keys differ.");
+        assertThat(kvctl.run("cluster", "repair", "n3").succeeds().out()).contains("env.damaged-1");
+        // A replica that hears no leader just then is read a little later.
+        kvctl.run("-e", "isolate n2 --for 3s", "-e", "cluster verify").succeeds();
+
+        change("n2", "k:7", false);
+        assertThat(kvctl.run("cluster", "verify").fails(4).err())
+                .contains("Not compared: n2 ", "kvctl cluster repair n2 makes it copy");
+        // So is one of which the others may have nobody else to copy from, as long as that one starts.
+        kvctl.run("-e", "restart n1 --wait 0", "-e", "cluster repair n2").succeeds();
+        kvctl.run("cluster", "verify").succeeds();
+        kvctl.run("stop", "n1").succeeds();
+        assertThat(kvctl.run("cluster", "repair", "n2").fails(9).err()).contains("Nothing was done.");
+    }
+
+    /** Writes another row for the key into a node's own data, while it is down. */
+    private void change(String node, String key, boolean sound) throws Exception {
+        kvctl.awaitApplied("three", node);
+        kvctl.run("stop", node).succeeds();
+        int groupId = Integer.parseInt(
+                kvctl.run("locate", key, "--no-header").succeeds().out().replaceFirst("(?s).*\\bg(\\d)\\b.*", "$1"));
+        byte[] plain = key.getBytes(UTF_8);
+        int shard = Shards.of(plain, 16);
+        byte[] rowKey = ByteBuffer.allocate(2 + plain.length)
+                .putShort((short) shard)
+                .put(plain)
+                .array();
+        byte[] row = ByteBuffer.allocate(12 + 7)
+                .putInt(0)
+                .putLong(1)
+                .put("another".getBytes(UTF_8))
+                .array();
+        Identity identity = new Identity("three", node, node.charAt(1) - '0');
+        try (Storage storage = Storage.open(kvctl.cluster("three").dataDir(node), identity, StorageConfig.DEFAULT)) {
+            storage.restore(groupId);
+            Tables tables = storage.tables(groupId);
+            assertThat(tables.table("kv").get(rowKey)).isNotNull();
+            storage.apply(() -> tables.table("kv").put(rowKey, sound ? new Seal().seal(rowKey, row) : row));
+        }
+        kvctl.run("start", node).succeeds();
+    }
+
+    /** That a put gets. */
+    private long version(String key) throws IOException, InterruptedException {
+        String json = kvctl.run("put", key, "x", "-o", "json").succeeds().out();
+        return Long.parseLong(json.replaceFirst("(?s).*\"version\":(\\d+).*", "$1"));
+    }
+}

@@ -1,0 +1,146 @@
+package kvctl.e2e;
+
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import kvctl.cli.Shipped;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+
+/** {@code kvctl bench} with what needs a process or real time: signals, a fixed pace, and the classes that it loads. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+final class BenchIT {
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    private Path temp;
+    private Kvctl kvctl;
+
+    @BeforeAll
+    void up(@TempDir Path dir) throws Exception {
+        temp = dir;
+        kvctl = SharedCluster.take();
+    }
+
+    @AfterAll
+    void giveBack() throws Exception {
+        SharedCluster.giveBack();
+    }
+
+    @Test
+    void aSignalEndsItWithWhatWasMeasured() throws Exception {
+        Kvctl.Running bench = kvctl.start(
+                "bench", "--duration", "1h", "--warmup", "0", "--prefix", "end:", "-o", "json", "--mix", "0/100");
+        await().atMost(60, SECONDS).until(() -> !keys("end:").isEmpty());
+        interrupt(bench);
+        Kvctl.Ran ran = bench.end().fails(143);
+        JsonNode json = JSON.readTree(ran.out());
+        assertThat(json.get("writes").asLong())
+                .isPositive()
+                .isEqualTo(json.get("ops").asLong());
+        assertThat(json.get("duration_ms").asLong()).isPositive();
+        assertThat(json.get("read_p50_us").isNull()).isTrue();
+    }
+
+    @Test
+    void aSignalEndsItWhileNoMajorityAnswers() throws Exception {
+        Kvctl.Running bench = kvctl.start(
+                "bench", "--duration", "1h", "--warmup", "0", "--prefix", "gap:", "--timeout", "3s", "--clients", "1");
+        await().atMost(60, SECONDS).until(() -> !keys("gap:").isEmpty());
+        kvctl.run("pause", "n1", "n2").succeeds();
+        try {
+            interrupt(bench);
+
+            assertThat(bench.end().fails(143).err()).contains("failed: ");
+        } finally {
+            kvctl.run("-e", "resume all", "-e", "wait healthy").succeeds();
+        }
+    }
+
+    /** A hundred requests or more were due while nobody answered; clients that wait for answers would have sent 16. */
+    @Test
+    void atARateAPauseShowsInAllRequestsThatItDelayed() throws Exception {
+        Path page = temp.resolve("bench.html");
+        Kvctl.Running bench = kvctl.start(
+                "bench",
+                "--rate",
+                "100",
+                "--duration",
+                "1h",
+                "--warmup",
+                "0",
+                "--prefix",
+                "due:",
+                "--timeout",
+                "60s",
+                "--report",
+                page.toString(),
+                "-o",
+                "json");
+        await().atMost(60, SECONDS).until(() -> !keys("due:").isEmpty());
+        kvctl.run("pause", "all").succeeds();
+        // Longer than who looks at the nodes for the report waits for those that say nothing.
+        assertThat(kvctl.run("get", "due:x", "--timeout", "3s").code()).isNotZero();
+        kvctl.run("resume", "all").succeeds();
+
+        interrupt(bench);
+        JsonNode json = JSON.readTree(bench.end().fails(143).out());
+
+        assertThat(json.get("rate").asLong()).isEqualTo(100);
+        assertThat(json.get("errors").asLong() + json.get("unknown").asLong()).isZero();
+        assertThat(json.get("max_us").asLong()).isGreaterThan(1_000_000);
+        assertThat(json.get("p90_us").asLong()).as("%s", json).isGreaterThan(500_000);
+        String told = Files.readString(page).replaceAll("(?s).*<body>|<script.*", "");
+        assertThat(told).contains("<td>pause n1<td>", "100 requests per second");
+    }
+
+    @Test
+    void dataVerbsDoNotLoadIt() throws Exception {
+        Kvctl.Ran ran = kvctl.run("bench", "--ops", "1", "--warmup", "0", "--prefix", "one:", "--timeout", "30s");
+        assertThat(ran.succeeds().out().lines()).hasSize(2);
+        for (List<String> words : List.of(List.of("put", "k", "v"), List.of("get", "k"), List.of("get", "k", "-q"))) {
+            Process process = new ProcessBuilder(Stream.concat(
+                                    Stream.of(
+                                            Path.of(System.getProperty("java.home"), "bin", "java")
+                                                    .toString(),
+                                            "-Xlog:class+load:file=" + temp.resolve("loaded"),
+                                            "-jar",
+                                            Shipped.JAR.toString(),
+                                            "-c",
+                                            "127.0.0.1:" + kvctl.basePort()),
+                                    words.stream())
+                            .toList())
+                    .start();
+            assertThat(process.waitFor(60, SECONDS)).isTrue();
+            assertThat(temp.resolve("loaded"))
+                    .content()
+                    .contains("kvctl.client.KvClient")
+                    .doesNotContain("org.HdrHistogram", "kvctl.cli.verify.bench");
+        }
+    }
+
+    private List<String> keys(String prefix) throws Exception {
+        return kvctl.run("scan", prefix, "--keys-only", "--no-header", "--timeout", "20s")
+                .succeeds()
+                .out()
+                .lines()
+                .map(line -> line.substring(0, line.indexOf('\t')))
+                .toList();
+    }
+
+    private static void interrupt(Kvctl.Running running) throws Exception {
+        Process kill = new ProcessBuilder(
+                        "kill", "-TERM", Long.toString(running.process().pid()))
+                .start();
+        assertThat(kill.waitFor(10, SECONDS)).isTrue();
+    }
+}

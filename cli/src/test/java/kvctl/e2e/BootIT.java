@@ -1,0 +1,114 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import kvctl.cli.command.cluster.ClusterLock;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Recorded;
+import kvctl.node.topology.Topology;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Starts of nodes that can't find a leader, and of clusters whose nodes came and went. */
+final class BootIT {
+    @TempDir
+    private Path home;
+
+    private Kvctl kvctl;
+
+    @BeforeEach
+    void begin() throws IOException {
+        kvctl = new Kvctl(home);
+    }
+
+    @AfterEach
+    void end() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    private Path topology(String rest) throws IOException {
+        return Files.writeString(
+                home.resolve("t.yaml"), "cluster: demo\nbase_port: " + kvctl.basePort() + "\n" + rest + "\n");
+    }
+
+    @Tag("long")
+    @Test
+    void aNodeThatIsCutOffIsStartedAndAClusterWithALostGroupServesTheOthers() throws Exception {
+        Path file = topology("nodes: { a: , b: , c: , d: }\ncontroller: [c]\ngroups: { g1: [a, b], g2: [c, d] }");
+        // More than a node's whole heap, as a company may set it for all Java programs.
+        kvctl.inside("", List.of(), Map.of("_JAVA_OPTIONS", "-Xms200m")).up("-f", file.toString());
+        kvctl.run("isolate", "a").succeeds();
+        kvctl.run("kill", "a").succeeds();
+        assertThat(kvctl.run("start", "a", "--wait", "2m").succeeds().err())
+                .contains(
+                        "The nodes have started, but no leader can be reached by a in g1; active fault: f1 (isolate "
+                                + "a",
+                        "kvctl heal");
+
+        kvctl.run("cluster", "down").succeeds();
+        ClusterDir.deleteTree(kvctl.cluster("demo").dataDir("a").getParent());
+        assertThat(kvctl.run("cluster", "up", "-d", "--wait", "2m", Kvctl.QUICK_NODES)
+                        .fails(5)
+                        .err())
+                .contains("is not ready after ", ": no leader in g1: a without its data. Its nodes keep running.");
+        kvctl.run("wait", "leader:g2").succeeds();
+        kvctl.run("kill", "d").succeeds();
+        assertThat(kvctl.run("start", "d", "--wait", "2m").succeeds().err()).doesNotContain("have started, but");
+    }
+
+    /** The controller could do without the node, but it has no keys. */
+    @Test
+    void nobodyIsToldToStartTheOthersWhereNoGroupCanDoWithoutANode() throws Exception {
+        Path file = topology("nodes: { a: , b: }\ncontroller: [b]\ngroups: { g1: [a] }");
+        Path folder = kvctl.cluster("demo").dataDir("a").getParent();
+        Files.writeString(Files.createDirectories(folder).resolve("origin"), "of another cluster");
+        assertThat(kvctl.run("cluster", "up", "-d", "-f", file.toString(), Kvctl.QUICK_NODES)
+                        .fails(8)
+                        .err())
+                .contains("a did not start: ")
+                .doesNotContain("starts the others without it");
+    }
+
+    @Test
+    void aClusterInMemoryBeginsAnewWithTheNodesThatItHas() throws Exception {
+        Path file = topology("nodes: { n1: , n2: , n3: }\ngroups: { g1: [n1, n2, n3] }\nstorage: memory");
+        kvctl.up("-f", file.toString());
+        for (int i = 1; i <= 2; i++) {
+            kvctl.run("node", "add", "n" + (i + 3)).succeeds();
+            kvctl.run("node", "remove", "n" + i).succeeds();
+        }
+        kvctl.run("cluster", "down").succeeds();
+        assertThat(kvctl.run("cluster", "up", "-d", "--wait", "2m", Kvctl.QUICK_NODES)
+                        .succeeds()
+                        .err())
+                .contains("starts again empty");
+        kvctl.run("put", "a", "1").succeeds();
+        kvctl.run("node", "add", "n6").succeeds();
+        assertThat(kvctl.run("status", "--no-header").succeeds().out().lines().map(line -> line.split("\t")[0]))
+                .containsExactly("n3", "n4", "n5", "n6");
+        kvctl.run("cluster", "up", "-f", file.toString(), "--dry-run").succeeds(); // It is still the cluster's file.
+    }
+
+    @Test
+    void aBusyClusterDoesNotKeepTheOthersUp() throws Exception {
+        for (String name : List.of("a", "b")) {
+            Topology topology = Topology.defaults(name, 1, 1, kvctl.basePort());
+            Recorded.write(kvctl.cluster(name), topology);
+            kvctl.cluster(name).write(Recorded.endpoints(topology, 1));
+        }
+        try (ClusterLock busy = ClusterLock.take(kvctl.cluster("a")).orElseThrow()) {
+            assertThat(busy).isNotNull();
+            Kvctl.Ran down = kvctl.runAlone("cluster", "down", "--all").fails(7);
+            assertThat(down.err()).contains("Another command is changing cluster 'a'.");
+            assertThat(down.out()).contains("b\t0\t0\tfalse");
+        }
+    }
+}

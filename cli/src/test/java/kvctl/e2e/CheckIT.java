@@ -1,0 +1,148 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Real clusters under a load that is judged, sound and with faults, and histories that are not linearizable. */
+final class CheckIT {
+    @TempDir
+    static Path temp;
+
+    private static Kvctl kvctl;
+
+    @BeforeAll
+    static void up() throws Exception {
+        kvctl = new Kvctl(temp.resolve("home"));
+        kvctl.up("--nodes", "3", "--groups", "2");
+    }
+
+    @AfterAll
+    static void leaveNothing() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    @Test
+    void E12_aClusterThatIsBrokenAllTheTimeStaysLinearizable() throws Exception {
+        Path history = temp.resolve("history.jsonl");
+        Kvctl.Ran ran = kvctl.run(
+                        "check",
+                        "run",
+                        "--for",
+                        "8s",
+                        "--every",
+                        "1s",
+                        "--nemesis",
+                        "kill,pause,partition,one-way,delay,drop,move",
+                        "--seed",
+                        "1",
+                        "--keys",
+                        "50",
+                        "--ops-per-s",
+                        "300",
+                        "--min-ops",
+                        "100",
+                        "--history",
+                        history.toString())
+                .succeeds();
+        System.out.println(
+                "check with a nemesis: " + ran.out().lines().skip(1).findFirst().orElseThrow());
+        assertThat(ran.out()).contains("\nok\t");
+        assertThat(ran.err()).startsWith("schedule of seed 1:").contains("  until ", "kvctl keys check:");
+        assertThat(kvctl.run("faults", "--no-header").succeeds().out())
+                .as("a nemesis heals what it did")
+                .isEmpty();
+        kvctl.run("wait", "healthy", "--timeout", "60s").succeeds();
+
+        assertThat(kvctl.run("check", history.toString()).succeeds().out()).contains("\nok\t");
+        Path broken = temp.resolve("broken.jsonl");
+        Files.writeString(broken, swapTwoReads(Files.readString(history)));
+        Kvctl.Ran judged = kvctl.run("check", broken.toString()).fails(11);
+        assertThat(judged.out()).contains("\nviolated\t");
+        assertThat(judged.err()).contains(" get ");
+    }
+
+    @Test
+    void transactionsAndKeysThatEndAreJudgedAndJudgedAgainFromTheirFile() throws Exception {
+        Path history = temp.resolve("txn.jsonl");
+        Path page = temp.resolve("txn.html");
+        String words = "check run --txn --for 3s --every 1s --nemesis isolate,move --seed 1 --keys 50 --ops-per-s 300"
+                + " --min-ops 40 --history";
+        Kvctl.Ran ran = kvctl.run(Stream.concat(Stream.of(words.split(" ")), Stream.of(history.toString()))
+                .toArray(String[]::new));
+        assertThat(ran.succeeds().out()).contains("\nok\t");
+        kvctl.run("wait", "healthy", "--timeout", "60s").succeeds();
+
+        Files.writeString(history, swapTwoReads(Files.readString(history)));
+        Kvctl.Ran judged = kvctl.run("check", history.toString(), "--report", page.toString())
+                .fails(11);
+        assertThat(judged.out()).contains("\nviolated\t", "this answer is impossible: p");
+        assertThat(judged.err()).contains("-> \"never written ");
+        assertThat(Files.readString(page)).contains("not linearizable");
+        assertThat(kvctl.run("check", "run", "--txn", "--read", "stale")
+                        .fails(2)
+                        .err())
+                .contains("--txn needs reads that are not stale.");
+    }
+
+    /** The first read that found something now has another value. */
+    private static String swapTwoReads(String history) {
+        StringBuilder out = new StringBuilder();
+        boolean done = false;
+        for (String line : history.split("\n")) {
+            boolean isRead = line.contains("\"get\"") && line.contains("\"value\":\"");
+            out.append(isRead && !done ? line.replaceFirst("\"value\":\"", "\"value\":\"never written ") : line)
+                    .append('\n');
+            done |= isRead;
+        }
+        assertThat(done).as("a read of the history").isTrue();
+        return out.toString();
+    }
+
+    @Test
+    void tooLittleLoadIsNoPass() throws Exception {
+        Kvctl.Ran ran = kvctl.run("check", "run", "--for", "2s", "--clients", "1", "--ops-per-s", "10")
+                .fails(12);
+        assertThat(ran.out()).contains("\nunknown\t").contains("not enough load");
+    }
+
+    @Test
+    void aCheckAndANemesisGoOnBesideOtherCommands() throws Exception {
+        Path script = temp.resolve("beside.kv");
+        Path report = temp.resolve("beside.html");
+        Files.writeString(script, """
+                check start --ops-per-s 300 --min-ops 20 --seed 3 --report %s
+                nemesis start --faults delay,duplicate --every 1s --for 1m --seed 3
+                sleep 2s
+                put k v
+                nemesis stop
+                isolate n3
+                kill n2
+                # Who looks at the nodes for the report may wait for a busy one so long.
+                sleep 3s
+                heal
+                start n2
+                check status
+                check stop
+                expect-error CONFLICT check stop
+                """.formatted(report));
+        Kvctl.Ran ran = kvctl.run("-f", script.toString()).succeeds();
+        assertThat(ran.out()).contains(" operations, ").contains("\nok\t");
+        assertThat(ran.err()).contains("faults made, all healed").contains("The report is in " + report);
+        assertThat(Files.readString(report))
+                .as("what was broken by hand")
+                .contains("[\"isolate n3 ")
+                .contains("[\"kill n2\",");
+        Kvctl.Ran plan = kvctl.run("nemesis", "run", "--faults", "kill", "--for", "10s", "--seed", "5", "--plan")
+                .succeeds();
+        assertThat(plan.out().lines())
+                .anyMatch(line -> line.startsWith("kill "))
+                .anyMatch("start all --wait 0"::equals);
+    }
+}

@@ -1,0 +1,264 @@
+package kvctl.e2e;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.File;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import kvctl.client.KvClient;
+import kvctl.cluster.local.Checkpoint;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.NodeRun.State;
+import kvctl.cluster.view.Survey;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A moment of real processes is kept under load, and dealt out again. */
+@Timeout(value = 20, unit = TimeUnit.MINUTES)
+final class CheckpointIT {
+    private static final String[] RESTORE = {"checkpoint", "restore", "scene", "--yes", "--wait", "120s"};
+
+    @TempDir
+    Path home;
+
+    private Kvctl own;
+
+    /** That one, or who has the shared cluster. */
+    private Kvctl kvctl;
+
+    private ClusterDir dir;
+
+    @BeforeEach
+    void takeAHome() throws Exception {
+        own = new Kvctl(home);
+        kvctl = own;
+        dir = kvctl.cluster("demo");
+    }
+
+    @AfterEach
+    void leaveNothing() throws Exception {
+        own.cleanUp();
+        SharedCluster.giveBack();
+    }
+
+    /** Nobody takes over here because a leader was away for a moment: a checkpoint keeps who leads. */
+    private void up(String nodes, String groups) throws Exception {
+        Path file = Files.writeString(home.resolve("patient.yaml"), """
+                cluster: demo
+                base_port: %d
+                nodes: { %s }
+                groups: { %s }
+                node: { faults: true, election: 3s }
+                """.formatted(kvctl.basePort(), nodes, groups));
+        kvctl.up("-f", file.toString());
+    }
+
+    /** What the nodes say that run, however busy they are. */
+    private Survey survey() {
+        List<Endpoints.Node> running = dir.endpoints().nodes().stream()
+                .filter(node -> dir.state(node.name()) == State.RUNNING)
+                .toList();
+        return Survey.of(dir, running, 60_000);
+    }
+
+    private String get(String key) throws Exception {
+        return kvctl.run("get", key).succeeds().out();
+    }
+
+    @Tag("long")
+    @Test
+    void whoLedWhoWasCutOffAndWhoWasDownAreAsThenAndWhatWasAcknowledgedIsThere() throws Exception {
+        up("n1: , n2: , n3: , n4: , n5: ", "g1: [n1, n2, n3, n4, n5]");
+        kvctl.run("transfer", "g1", "n2").succeeds();
+        kvctl.run("transfer", "controller", "n1").succeeds(); // The others follow it for a while after it is cut off.
+        kvctl.run("put", "city", "Delhi").succeeds();
+        kvctl.run("isolate", "n1", "--seed", "7").succeeds();
+        kvctl.run("kill", "n5").succeeds();
+        kvctl.run("put", "city", "Agra").succeeds();
+        try (KvClient client = KvClient.builder()
+                .endpoints(dir.endpoints().nodes().stream()
+                        .map(node -> node.address())
+                        .toList())
+                .requestTimeoutMs(120_000)
+                .build()) {
+            Appender appender = Appender.start(client, "log", 5);
+            await().atMost(Duration.ofMinutes(1)).until(() -> appender.acknowledged() > 50);
+            int acknowledged = appender.acknowledged();
+            save(Map.of("g1", "n2"));
+            appender.stopAndVerify();
+            change();
+
+            kvctl.run(RESTORE).succeeds();
+            String log = get("log");
+            assertIsTheScene(log, acknowledged);
+            client.append("log".getBytes(UTF_8), "once;".getBytes(UTF_8));
+            assertThat(get("log")).as("by a client that was there all the time").isEqualTo(log + "once;");
+        }
+    }
+
+    /** On a busy machine others may have been elected since these were made to lead. */
+    private void save(Map<String, String> leaders) throws Exception {
+        kvctl.run("checkpoint", "save", "scene").succeeds();
+        while (!Checkpoint.known(dir, "scene").manifest().leaders().entrySet().containsAll(leaders.entrySet())) {
+            kvctl.run("checkpoint", "delete", "scene", "--yes").succeeds();
+            for (Map.Entry<String, String> each : leaders.entrySet()) {
+                kvctl.run("transfer", each.getKey(), each.getValue()).succeeds();
+            }
+            kvctl.run("checkpoint", "save", "scene").succeeds();
+        }
+    }
+
+    private void change() throws Exception {
+        kvctl.run("heal").succeeds();
+        kvctl.run("start", "n5", "--wait", "120s").succeeds();
+        kvctl.run("put", "city", "Rome").succeeds();
+        kvctl.run("stop", "n2").succeeds();
+        kvctl.run("put", "other", "Pune").succeeds();
+    }
+
+    private void assertIsTheScene(String log, int acknowledged) throws Exception {
+        int last = log.split(";").length;
+        assertThat(last).isGreaterThanOrEqualTo(acknowledged);
+        assertThat(log)
+                .isEqualTo(IntStream.rangeClosed(1, last)
+                        .mapToObj(number -> number + ";")
+                        .collect(Collectors.joining()));
+        assertThat(get("log")).isEqualTo(log);
+        assertThat(get("city")).isEqualTo("Agra");
+        kvctl.run("get", "other").fails(3);
+        assertThat(kvctl.run("faults", "--as-script").succeeds().out()).isEqualTo("isolate n1 --seed 7\n");
+        assertThat(dir.state("n5")).isEqualTo(State.KILLED);
+        assertLed("g1", "n2");
+        Survey survey = survey();
+        assertThat(survey.replica("n1", "g1").lastLogIndex())
+                .as("what a node that is cut off had missed it still lacks")
+                .isLessThan(survey.replica("n2", "g1").commitIndex() - acknowledged);
+    }
+
+    /**
+     * Since the restore, in which all nodes began anew. Where a machine stands still for longer than an election timeout, another
+     * may lead by now.
+     */
+    private void assertLed(String group, String node) throws Exception {
+        // A node that is late to answer is missing there.
+        await().atMost(Duration.ofMinutes(1))
+                .untilAsserted(
+                        () -> assertThat(kvctl.run("timeline", group).succeeds().out())
+                                .containsPattern("(?m)\\t%s\\t%s\\tleads\\t".formatted(node, group)));
+    }
+
+    @Tag("long")
+    @Test
+    void nodesAndShardsAreThoseOfThenAndClientsFindThem() throws Exception {
+        up("n1: , n2: , n3: ", "g1: [n1, n2, n3], g2: [n1, n2, n3]");
+        kvctl.run("transfer", "g1", "n1").succeeds();
+        kvctl.run("transfer", "g2", "n2").succeeds();
+        kvctl.run("transfer", "controller", "n1").succeeds();
+        kvctl.run("pause", "n3").succeeds();
+        kvctl.run("put", "city", "Delhi").succeeds();
+        save(Map.of("g1", "n1", "g2", "n2", "controller", "n1"));
+        String shards = kvctl.run("query").succeeds().out();
+        kvctl.run("resume", "n3").succeeds();
+        try (KvClient client = Kvctl.client(kvctl.basePort())) {
+            kvctl.run("node", "add", "n4", "--wait", "120s").succeeds();
+            kvctl.run("leave", "g2", "--wait", "--timeout", "120s").succeeds();
+            awaitNodes(client, 4);
+
+            String restore = String.join(" ", RESTORE);
+            Kvctl.Ran session =
+                    kvctl.run("-e", "put city Rome", "-e", restore, "-e", "get city --read stale --from n2");
+            assertThat(session.succeeds().out())
+                    .as("who saw what came later does not wait for it")
+                    .endsWith("Delhi");
+            awaitNodes(client, 3);
+            for (int i = 0; i < 20; i++) {
+                client.put(("key" + i).getBytes(UTF_8), "v".getBytes(UTF_8));
+            }
+        }
+        assertLed("g1", "n1");
+        assertLed("g2", "n2");
+        assertLed("controller", "n1");
+        assertThat(kvctl.run("query").succeeds().out()).isEqualTo(shards);
+        assertThat(get("city")).isEqualTo("Delhi");
+        assertThat(dir.state("n3")).isEqualTo(State.PAUSED);
+        assertThat(dir.state("n4")).isEqualTo(State.NEW);
+        kvctl.run("resume", "n3").succeeds();
+        kvctl.run("wait", "healthy", "--timeout", "120s").succeeds();
+    }
+
+    /** The map that a client gets has so many; a node that it asks may hear of the newest a little later. */
+    private static void awaitNodes(KvClient client, int count) {
+        await().atMost(Duration.ofMinutes(1))
+                .until(() -> client.await(client.mapAsync()).nodes().size() == count);
+    }
+
+    @Test
+    void aRestoreThatIsKilledIsFinishedByTheNext() throws Exception {
+        kvctl = SharedCluster.take();
+        dir = kvctl.cluster("demo");
+        kvctl.run("put", "city", "Delhi").succeeds();
+        kvctl.run("checkpoint", "save", "scene").succeeds();
+        kvctl.run("put", "city", "Agra").succeeds();
+        List<Long> before = running();
+        killedOnce(() -> Checkpoint.unfinished(dir).toFile().exists());
+        while (!running().equals(before)) { // It was further already.
+            kvctl.run(RESTORE).succeeds();
+            kvctl.run("put", "city", "Agra").succeeds();
+            before = running();
+            killedOnce(() -> Checkpoint.unfinished(dir).toFile().exists());
+        }
+        assertThat(get("city")).as("nothing was decided yet").isEqualTo("Agra");
+        long lostVersion = version("city");
+        File restoring = dir.root().resolve("restoring").toFile();
+        do {
+            killedOnce(restoring::exists);
+        } while (!restoring.exists()); // It was done already.
+        killedOnce(() -> dir.state("n1") == State.RUNNING);
+        kvctl.run(RESTORE).succeeds();
+        assertThat(version("city")).isGreaterThan(lostVersion);
+        kvctl.run("watch", "city", "--from", "" + lostVersion, "--for", "1s").fails(7);
+        assertThat(get("city")).isEqualTo("Delhi");
+        kvctl.run("checkpoint", "delete", "scene", "--yes").succeeds();
+    }
+
+    private long version(String key) throws Exception {
+        String json = kvctl.run("get", key, "-o", "json").succeeds().out();
+        return Long.parseLong(json.replaceFirst("(?s).*\"version\":(\\d+).*", "$1"));
+    }
+
+    /** Processes of the nodes that nobody has told to end. */
+    private List<Long> running() {
+        return Stream.of("n1", "n2", "n3")
+                .map(node -> dir.run(node).orElseThrow())
+                .filter(run -> run.state() == State.RUNNING)
+                .map(run -> run.process().pid())
+                .toList();
+    }
+
+    private interface Sight {
+        boolean isThere() throws Exception;
+    }
+
+    private void killedOnce(Sight sight) throws Exception {
+        Kvctl.Running restore = kvctl.start(RESTORE);
+        await().atMost(Duration.ofMinutes(4))
+                .pollDelay(Duration.ZERO)
+                .pollInterval(Duration.ofMillis(1))
+                .until(() -> sight.isThere() || !restore.process().isAlive());
+        restore.process().destroyForcibly().waitFor();
+    }
+}

@@ -1,0 +1,110 @@
+package kvctl.e2e;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import kvctl.cluster.local.ClusterDir;
+
+/**
+ * A Docker engine of its own, in network and mount namespaces of its own: what it does to addresses, routes, filters and mounts
+ * is gone with it. It fetches nothing, and its one image is made of this machine's Java, shell and curl. The program
+ * {@code docker-compose} must be of version 2 or later.
+ */
+final class Engine {
+    static final String IMAGE = "kvctl-test-jre";
+
+    /** What kvctl needs of Java in a node and in its commands. */
+    private static final String MODULES =
+            "java.base,java.logging,java.management,java.naming,java.xml,java.sql,java.desktop,"
+                    + "jdk.crypto.ec,jdk.management,jdk.net,jdk.unsupported,jdk.zipfs";
+
+    private static final String MAKE_IMAGE = """
+            set -e
+            mkdir -p root/bin root/etc root/tmp root/usr/local/bin
+            "$JAVA/bin/jlink" --add-modules %s --no-man-pages --no-header-files --output root/java
+            root/java/bin/java -Xshare:dump >dump
+            cp -L /bin/sh /bin/cat "$(command -v curl)" root/bin/
+            for file in root/bin/* root/java/bin/java root/java/lib/*.so root/java/lib/server/*.so; do
+              ldd $file | sed -n 's,^[^/]*\\(/[^ ]*\\) (0x.*,\\1,p'
+            done | grep -v "^$PWD/" | sort -u | while read -r library; do
+              mkdir -p "root$(dirname "$library")"
+              cp -L "$library" "root$library"
+            done
+            tar -C root -c . | docker import --change 'ENV PATH=/usr/local/bin:/java/bin:/bin' - %s
+            rm -r root
+            """.formatted(MODULES, IMAGE);
+
+    /** Short, because a socket's name may not be long. */
+    private final Path folder = Files.createTempDirectory(Path.of("/tmp"), "kve");
+
+    private final Process daemon;
+
+    Engine() throws IOException, InterruptedException {
+        Path log = folder.resolve("log");
+        ProcessBuilder builder = shell("""
+                exec unshare --net --mount sh -c 'ip link set lo up && exec dockerd --storage-driver vfs \\
+                  --data-root %1$s/data --exec-root %1$s/exec --pidfile %1$s/pid --host unix://%1$s/socket'
+                """.formatted(folder));
+        daemon = builder.redirectOutput(log.toFile()).start();
+        await().atMost(60, TimeUnit.SECONDS).until(() -> {
+            assertThat(daemon.isAlive()).as(Files.readString(log)).isTrue();
+            return shell("docker version").start().waitFor() == 0;
+        });
+        run(folder, MAKE_IMAGE);
+    }
+
+    /** The programs that this machine lacks; null if it has them. */
+    static String missing() throws InterruptedException {
+        String path = System.getenv("PATH") + ":/usr/sbin:/sbin";
+        for (String program : List.of("dockerd", "docker", "docker-compose", "curl")) {
+            if (Stream.of(path.split(":")).noneMatch(each -> Files.isExecutable(Path.of(each, program)))) {
+                return "there is no " + program;
+            }
+        }
+        return Hosts.missing();
+    }
+
+    private ProcessBuilder shell(String script) {
+        ProcessBuilder builder = new ProcessBuilder("sh", "-c", script).redirectErrorStream(true);
+        builder.environment().merge("PATH", "/usr/sbin:/sbin", (path, more) -> path + ":" + more);
+        builder.environment().put("DOCKER_HOST", "unix://" + folder + "/socket");
+        builder.environment().put("DOCKER_BUILDKIT", "0");
+        builder.environment().put("COMPOSE_DOCKER_CLI_BUILD", "0");
+        builder.environment().put("JAVA", System.getProperty("java.home"));
+        builder.environment().put("JRE", IMAGE);
+        return builder;
+    }
+
+    /** What a shell script prints there that finds the engine. */
+    String run(Path where, String script) throws IOException, InterruptedException {
+        Process process = shell(script).directory(where.toFile()).start();
+        String said = new String(process.getInputStream().readAllBytes(), UTF_8);
+        assertThat(process.waitFor()).as("%s%n%s", script, said).isZero();
+        return said;
+    }
+
+    /** Words to stand before a command that is to run on the engine's host, where ports are published. */
+    List<String> beside() {
+        return List.of("nsenter", "--target", Long.toString(daemon.pid()), "--net");
+    }
+
+    /** Containers end with the engine. */
+    public void close() throws IOException, InterruptedException {
+        List<ProcessHandle> below = new ArrayList<>(daemon.descendants().toList());
+        daemon.destroy();
+        if (!daemon.waitFor(60, TimeUnit.SECONDS)) {
+            daemon.destroyForcibly().waitFor();
+        }
+        below.forEach(ProcessHandle::destroyForcibly);
+        await().atMost(30, TimeUnit.SECONDS).until(() -> below.stream().noneMatch(ProcessHandle::isAlive));
+        ClusterDir.deleteTree(folder);
+    }
+}

@@ -1,0 +1,74 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import kvctl.Rounds;
+import kvctl.cli.command.script.FaultScript;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Rows of the fault matrix, each as a script that people can run, one after the other on the same cluster. */
+final class FaultScriptsIT {
+    @TempDir
+    static Path temp;
+
+    private static Kvctl kvctl;
+
+    @BeforeAll
+    static void up() throws Exception {
+        kvctl = SharedCluster.take();
+    }
+
+    @AfterAll
+    static void leaveNothing() throws Exception {
+        SharedCluster.giveBack();
+    }
+
+    @ParameterizedTest
+    @MethodSource("scripts")
+    void doesWhatItSays(FaultScript script) throws Exception {
+        String text = script.text();
+        // What a script pipes into finds the cluster by the environment of the command's process, and a check writes
+        // what it has found into the folder of that.
+        boolean isAlone = text.contains("\\|") || text.contains("VIOLATED");
+        Kvctl user = isAlone ? kvctl.inside("", List.of("env", "-C", temp.toString()), Map.of()) : kvctl;
+        user.run("-f", script.file().toString(), "--echo").succeeds();
+        assertThat(kvctl.run("-e", "faults --no-header", "-e", "wait healthy --timeout 60s")
+                        .succeeds()
+                        .out())
+                .as("a script heals what it made")
+                .isEmpty();
+    }
+
+    /** A disk of its own that is full to the last byte, where this machine lets people mount one. */
+    @Test
+    void D12_nodesWithoutADiskToWriteOnServeReadsAndGoOnWithoutARestart() throws Exception {
+        assumeThat(mountsAllowed()).as("unshare --map-root-user --mount").isTrue();
+        Kvctl.Ran ran = kvctl.script(FaultScript.FOLDER.resolve("full-disk.sh")).succeeds();
+        assertThat(ran.out()).contains("\n2000\n", "\tfull\t", "== There is room again\n3\n");
+        assertThat(ran.err()).contains("the disk of n", "is nearly full");
+    }
+
+    private static boolean mountsAllowed() throws Exception {
+        Process process = new ProcessBuilder(
+                        "unshare", "--map-root-user", "--mount", "sh", "-c", "mount -t tmpfs none /mnt")
+                .redirectErrorStream(true)
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                .start();
+        return process.waitFor() == 0;
+    }
+
+    static Stream<FaultScript> scripts() throws IOException {
+        return FaultScript.all().stream().filter(script -> Rounds.LONG || script.meetsProcessesInEveryBuild());
+    }
+}

@@ -1,0 +1,170 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Links, disks and clocks of real processes, broken and healed as a user does it. */
+final class FaultsIT {
+    private static final Duration PATIENCE = Duration.ofSeconds(60);
+
+    @TempDir
+    Path temp;
+
+    private Kvctl kvctl;
+
+    @BeforeEach
+    void take() throws Exception {
+        kvctl = SharedCluster.take();
+    }
+
+    @AfterEach
+    void giveBack() throws Exception {
+        SharedCluster.giveBack();
+    }
+
+    @Test
+    void C2_anIsolatedLeaderServesNobodyAndTheOthersGoOn() throws Exception {
+        kvctl.run("put", "k", "before").succeeds();
+
+        Kvctl.Ran made = kvctl.run("isolate", "leader(g1)", "--seed", "1").succeeds();
+        Matcher cut = Pattern.compile("f1\tisolate (n\\d)\t4\t1\t\tverified").matcher(made.out());
+        assertThat(cut.find()).as(made.out()).isTrue();
+        String leader = cut.group(1);
+        assertThat(made.err()).contains("undo: kvctl heal f1");
+        kvctl.run("put", "k", "during").succeeds();
+        await().atMost(PATIENCE)
+                .untilAsserted(() -> assertThat(
+                                kvctl.run("cluster", "status").succeeds().out())
+                        .as("it does not follow the new leader")
+                        .containsPattern("\t" + leader + "\trunning\t.*\\bg1:[a-z-]+:[0-9]+\n"));
+        Kvctl.Ran beside = kvctl.run("--timeout", "2s", "-e", "client at " + leader, "-e", "get k");
+        assertThat(beside.out())
+                .as("a client that reaches only the cut off node")
+                .isEmpty();
+        assertThat(beside.code()).as(beside.err()).isIn(4, 5);
+
+        assertThat(kvctl.run("faults", "--no-header").succeeds().out()).startsWith("f1\tisolate " + leader);
+        assertThat(kvctl.run("status", "-o", "json").succeeds().out()).contains("\"faults\":[\"f1\"]");
+        await("what concerns the whole cluster reaches it, wherever the client is")
+                .atMost(PATIENCE)
+                .until(() -> kvctl.run("-e", "client at " + leader, "-e", "status")
+                        .out()
+                        .matches("(?s).*n1\tup.*n2\tup.*n3\tup.*"));
+        assertThat(kvctl.run("-e", "client at " + leader, "-e", "heal")
+                        .succeeds()
+                        .out())
+                .contains("f1\tisolate");
+        kvctl.run("wait", "healthy").succeeds();
+        assertThat(kvctl.run("faults", "--no-header").succeeds().out()).isEmpty();
+        assertThat(kvctl.run("-e", "client at " + leader, "-e", "get k")
+                        .succeeds()
+                        .out())
+                .isEqualTo("during");
+
+        // Over before anybody could prove it, which is no reason to say that it does not hold.
+        kvctl.run("cut", "n1>n2", "--for", "1ms").succeeds();
+    }
+
+    @Test
+    void oneWordSetsAllRight() throws Exception {
+        kvctl.run("isolate", "n1").succeeds();
+        kvctl.run("pause", "n2").succeeds();
+        kvctl.run("kill", "n3").succeeds();
+        assertThat(kvctl.run("mend", "--no-header", "--wait", "60s").succeeds().out())
+                .contains("n2\tresumed\t\n", "n3\tstarted\t\n", "f1\thealed\tisolate n1");
+        assertThat(kvctl.run("faults", "--no-header").succeeds().out()).isEmpty();
+        kvctl.run("put", "k", "v").succeeds();
+
+        assertThat(kvctl.run("mend", "--no-header").succeeds().out()).isEmpty();
+    }
+
+    @Test
+    void faultsOutliveWhoMadeThemAndAnybodyHealsThem() throws Exception {
+        Kvctl.Running follower = kvctl.start("isolate", "leader-of:k", "--follow");
+        try {
+            String first = awaitFault(follower, "");
+            kvctl.run("put", "k", "v").succeeds();
+            awaitFault(follower, first);
+            follower.process().destroyForcibly().waitFor();
+        } finally {
+            follower.process().destroyForcibly();
+        }
+        String script = kvctl.run("faults", "--as-script").succeeds().out();
+        assertThat(script).startsWith("isolate n").contains(" --seed ");
+        assertThat(kvctl.run("heal").succeeds().out().lines()).hasSize(2);
+        kvctl.run("wait", "healthy", "--timeout", "60s").succeeds();
+
+        Path again = temp.resolve("again.kv");
+        Files.writeString(again, script);
+        kvctl.run("-f", again.toString()).succeeds();
+        assertThat(kvctl.run("faults", "--as-script").succeeds().out()).isEqualTo(script);
+    }
+
+    @Test
+    void aFaultOfAPausedNodeKeepsItsIdForItself() throws Exception {
+        kvctl.run("-e", "disk n1 slow 1ms", "-e", "pause n1", "-e", "delay n2-n3 1ms", "-e", "resume n1")
+                .succeeds();
+        assertThat(kvctl.run("faults", "--no-header").succeeds().out()).contains("f1\tdisk n1", "f2\tdelay n2-n3");
+        kvctl.run("heal", "f1").succeeds();
+        kvctl.run("heal", "f1").succeeds(); // Nor does it matter whether it ended by itself.
+        assertThat(kvctl.run("heal", "f99").fails(7).err()).contains("There is no fault 'f99'");
+        assertThat(kvctl.run("-e", "faults --no-header", "-e", "heal", "-e", "disk n2 slow 1ms")
+                        .succeeds()
+                        .out())
+                .startsWith("f2\tdelay n2-n3")
+                .contains("f1\tdisk n2");
+
+        kvctl.run("cut", "all").succeeds();
+        Kvctl.Ran put = kvctl.run("put", "a", "1", "--timeout", "2s");
+        assertThat(put.code()).as("an old leader may have taken it").isIn(5, 6);
+        assertThat(put.err()).contains("f2 (cut all", "'kvctl heal' ends ");
+    }
+
+    /** Until a fault is in force that is another than {@code before}; says what it is. */
+    private String awaitFault(Kvctl.Running maker, String before) {
+        String[] seen = {""};
+        await().atMost(PATIENCE).until(() -> {
+            assertThat(maker.process().isAlive()).as(maker.said()).isTrue();
+            seen[0] = kvctl.run("faults", "--as-script").out();
+            return !seen[0].isEmpty() && !seen[0].equals(before);
+        });
+        return seen[0];
+    }
+
+    @Test
+    void A10_aNodeThatWasNotStartedForItObeysNoFaults() throws Exception {
+        Kvctl strict = new Kvctl(temp.resolve("home"));
+        Path topology = temp.resolve("strict.yaml");
+        Files.writeString(topology, """
+                cluster: strict
+                nodes:
+                  n1: { port: %d }
+                  n2: { port: %d }
+                groups: { g1: [n1, n2] }
+                node: { faults: false }
+                """.formatted(strict.basePort(), strict.basePort() + 1));
+        strict.up("-f", topology.toString());
+        for (List<String> words : List.of(
+                List.of("partition", "n1"),
+                List.of("cut", "n1>n2"),
+                List.of("delay", "all", "10ms"),
+                List.of("disk", "n1", "error"),
+                List.of("clock", "n1", "+5s"))) {
+            Kvctl.Ran ran = strict.run(words.toArray(String[]::new)).fails(9);
+            assertThat(ran.err()).contains("Put 'faults: true' under 'node:' in the topology");
+        }
+        strict.run("put", "k", "v").succeeds();
+        strict.cleanUp();
+    }
+}

@@ -1,0 +1,87 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import kvctl.cluster.process.Fleet;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Soak test of a default cluster that holds ten times as much data as a node has heap. It needs about 12 GB of disk space. */
+@Tag("full")
+@Tag("alone")
+@Timeout(value = 30, unit = TimeUnit.MINUTES)
+final class LargeDataSoakIT {
+    /** With values of 1,400 bytes, more than ten times the default heap of 128 MiB. */
+    private static final int KEYS = 1_000_000;
+
+    private static final String RANDOM_WRITES = "bench --clients 32 --mix 0/100 --value-size 1400 --duration 10m";
+
+    @TempDir
+    private Path home;
+
+    @Test
+    void D21_nodesSurviveTenMinutesOfRandomWritesWithAReplacedNodeAndAMovedShard() throws Exception {
+        Kvctl kvctl = new Kvctl(home);
+        try {
+            run(kvctl, "cluster up --detach --wait 120s --base-port " + kvctl.basePort());
+            run(kvctl, "bench --fill --prefix big: --value-size 1400 --clients 64 --keys " + KEYS);
+            Fleet processes = new Fleet(kvctl.cluster("demo"));
+            List<Long> pids = List.of(processes.pid("n1"), processes.pid("n2"));
+
+            Kvctl.Running inserts = kvctl.start((RANDOM_WRITES + " --rate 1000 --keys 1000000").split(" "));
+            Kvctl.Running overwrites =
+                    kvctl.start((RANDOM_WRITES + " --rate 500 --prefix big: --keys " + KEYS).split(" "));
+            try {
+                run(kvctl, "node replace n3 --yes --wait 8m");
+                Map<String, String> location = firstRow(run(kvctl, "locate big:"));
+                String target = location.get("group").equals("g1") ? "g2" : "g1";
+                run(kvctl, "move " + location.get("shard") + " " + target + " --wait");
+                assertThat(inserts.process().isAlive()).as("load still runs").isTrue();
+                assertNoRequestFailed(inserts.end());
+                assertNoRequestFailed(overwrites.end());
+            } finally {
+                inserts.process().destroyForcibly();
+                overwrites.process().destroyForcibly();
+            }
+
+            assertThat(List.of(processes.pid("n1"), processes.pid("n2"))).isEqualTo(pids);
+            kvctl.awaitApplied("demo", "n3");
+            assertThat(run(kvctl, "scan big: --count").out()).contains(Integer.toString(KEYS));
+            assertThat(run(kvctl, "cluster logs").out()).doesNotContain("OutOfMemoryError");
+        } finally {
+            kvctl.cleanUp();
+        }
+    }
+
+    private static Kvctl.Ran run(Kvctl kvctl, String command) throws Exception {
+        return kvctl.run(command.split(" ")).succeeds();
+    }
+
+    private static void assertNoRequestFailed(Kvctl.Ran bench) {
+        Map<String, String> result = firstRow(bench.succeeds());
+        System.out.printf(
+                "soak: %s writes, %s not sent, p99 %s us, longest gap %s ms%n",
+                result.get("writes"), result.get("unsent"), result.get("p99_us"), result.get("longest_gap_ms"));
+        assertThat(result).containsEntry("errors", "0").containsEntry("unknown", "0");
+        assertThat(Long.parseLong(result.get("writes"))).isGreaterThan(100_000);
+    }
+
+    /** Returns the first row of tab-separated output, by column name. */
+    private static Map<String, String> firstRow(Kvctl.Ran ran) {
+        List<String> lines = ran.out().lines().toList();
+        String[] columns = lines.get(0).split("\t", -1);
+        String[] cells = lines.get(1).split("\t", -1);
+        Map<String, String> row = new HashMap<>();
+        for (int i = 0; i < columns.length; i++) {
+            row.put(columns[i], cells[i]);
+        }
+        return row;
+    }
+}

@@ -1,0 +1,162 @@
+package kvctl.e2e;
+
+import static kvctl.Rounds.LONG;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Every lesson runs to its end on a cluster as people start it, one after the other. */
+@Timeout(value = 20, unit = TimeUnit.MINUTES)
+final class LessonIT {
+    private static final Pattern COPIES = Pattern.compile("(?m)^kvctl_snapshots_received_total (\\d+)$");
+
+    /** A name that the lesson has not replaced; the tag of its lock is none. */
+    private static final Pattern UNNAMED = Pattern.compile("\\{(?!lesson}:lock)");
+
+    private static final Path LECTURE = Path.of("../examples/lecture.kv");
+
+    private Kvctl kvctl;
+
+    @BeforeEach
+    void take() throws Exception {
+        kvctl = SharedCluster.take();
+    }
+
+    @AfterEach
+    void giveBack() throws Exception {
+        SharedCluster.giveBack();
+    }
+
+    @Test
+    void aWrongGuessIsToldAndTheTeacherMayStop(@TempDir Path home) throws Exception {
+        String first =
+                "$KVCTL -e 'clock all rate 0.2' -e 'pause leader-of:lesson'"; // Nobody leads for some seconds then.
+        Path script = Files.writeString(
+                home.resolve("guess.sh"), "printf '\\n3\\n\\n2\\nq\\n' | " + first + " -e 'lesson retry'\n");
+        assertThat(kvctl.script(script).succeeds().out())
+                .contains("Not quite. The answer is 1: x\n", "Right. The answer is 2: xx\n", "1 of 2 right")
+                .doesNotContain("Not quite. The answer is 2");
+    }
+
+    @Test
+    void ctrlCEndsTheCommandThatRunsAndTheClusterIsSetRight() throws Exception {
+        Kvctl.Ran ended = interrupted();
+        while (ended.out().contains("The answer is ")) { // The command had ended before the signal came.
+            ended = interrupted();
+        }
+        assertThat(ended.fails(130).out()).doesNotContain("A leader needs two of three");
+        assertThat(kvctl.run("cluster", "status", "--no-header").succeeds().out())
+                .doesNotContain("killed");
+        assertThat(kvctl.run("faults", "--no-header").succeeds().out()).isEmpty();
+    }
+
+    private Kvctl.Ran interrupted() throws Exception {
+        // A build that was started in the background ignores SIGINT, and so do its children; this undoes it.
+        Kvctl.Running lesson = kvctl.inside("", List.of("env", "--default-signal=INT"), Map.of())
+                .start("lesson", "nobody-wins", "--auto");
+        try {
+            await().atMost(2, TimeUnit.MINUTES)
+                    .until(() -> Files.readString(lesson.out()).contains("get lesson --timeout 3s"));
+            new ProcessBuilder("kill", "-INT", "" + lesson.process().pid())
+                    .start()
+                    .waitFor();
+            return lesson.end();
+        } finally {
+            lesson.process().destroyForcibly();
+        }
+    }
+
+    /** Copies that the nodes have got from their leaders since they were started. */
+    private static long copies(ClusterDir cluster) throws Exception {
+        long all = 0;
+        for (Endpoints.Node node : cluster.endpoints().nodes()) {
+            HttpRequest request = HttpRequest.newBuilder(URI.create("http://" + node.address() + "/metrics"))
+                    .build();
+            String metrics = HttpClient.newHttpClient()
+                    .send(request, HttpResponse.BodyHandlers.ofString())
+                    .body();
+            Matcher count = COPIES.matcher(metrics);
+            assertThat(count.find()).as(metrics).isTrue();
+            all += Long.parseLong(count.group(1));
+        }
+        return all;
+    }
+
+    @Test
+    void theLectureHasEveryLessonInItsOrder() throws Exception {
+        assertThat(kvctl.run("lesson", "--no-header").succeeds().out().lines().map(line -> line.split("\t")[0]))
+                .containsExactlyElementsOf(lessons());
+    }
+
+    private static List<String> lessons() throws Exception {
+        return Files.readAllLines(LECTURE).stream()
+                .filter(line -> line.startsWith("lesson "))
+                .map(line -> line.substring("lesson ".length()))
+                .toList();
+    }
+
+    /** Those that {@code PlaybackTest} gives on virtual time, the one of the tests above, and 'behind' with its 13,000 writes run here in long rounds only. */
+    @Test
+    void eachGoesAsItSaysOnThreeNodesInTwoGroups() throws Exception {
+        kvctl.run("join", "g2", "n1", "n2", "n3", "--wait").succeeds();
+        for (String lesson : LONG ? lessons() : List.of("two-nodes", "move", "lock")) {
+            assertThat(kvctl.run("lesson", lesson, "--auto").succeeds().out())
+                    .doesNotContainPattern(UNNAMED)
+                    .contains("\nThe answer is ");
+        }
+        kvctl.run("leave", "g2", "--wait").succeeds();
+        assertThat(kvctl.run("keys").succeeds().out().lines()).allMatch(key -> key.startsWith("check:"));
+        assertThat(kvctl.run("faults", "--no-header").succeeds().out()).isEmpty();
+    }
+
+    @Tag("long")
+    @Test
+    void theLectureGoesThroughOnFiveNodesInSlowMotionWithAFaultAndAPausedNodeLeftOver(@TempDir Path temp)
+            throws Exception {
+        Kvctl teacher = new Kvctl(temp.resolve("home"));
+        try {
+            String five = Pattern.compile("port: 730(\\d)")
+                    .matcher(Files.readString(LECTURE.resolveSibling("class.yaml")))
+                    .replaceAll(port -> "port: " + (teacher.basePort() + Integer.parseInt(port.group(1))));
+            teacher.up("-f", Files.writeString(temp.resolve("class.yaml"), five).toString());
+            teacher.run("-e", "slow", "-e", "cut n1-n2", "-e", "pause n3").succeeds();
+            String told = teacher.run("-f", LECTURE.toString()).succeeds().out();
+            assertThat(told).startsWith("The cluster is not ready for a lesson: n3 does not respond. It is set right");
+            assertThat(told)
+                    .doesNotContainPattern(UNNAMED)
+                    .doesNotContain("Not quite")
+                    .containsOnlyOnce("not ready for a lesson");
+            assertThat(Pattern.compile("\nThe answer is [123]: ").matcher(told).results())
+                    .as("one for each question")
+                    .hasSize(24);
+            assertThat(copies(teacher.cluster("class"))).as("as 'behind' says").isPositive();
+            assertThat(teacher.run("faults", "--no-header").succeeds().out().lines())
+                    .as("the teacher's slow motion stays")
+                    .singleElement()
+                    .asString()
+                    .startsWith("slow\tslow 10\t");
+            assertThat(teacher.run("query", "--no-header").succeeds().out()).contains("g1\t1\tn1 n2 n3 n4 n5\t16\t");
+        } finally {
+            teacher.cleanUp();
+        }
+    }
+}

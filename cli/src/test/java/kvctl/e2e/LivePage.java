@@ -1,0 +1,246 @@
+package kvctl.e2e;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.net.http.WebSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Base64;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import kvctl.Chromium;
+import kvctl.cli.core.output.Json;
+import kvctl.cluster.local.ProcessRef;
+
+/** A page in a real browser that is looked at and clicked while it lives, by the browser's protocol for tools. */
+public final class LivePage implements AutoCloseable {
+    private static final Duration PATIENCE = Duration.ofSeconds(60);
+
+    /** On a busy machine a question now and then gets no answer, while the page and later questions do well. */
+    private static final Duration ASK_AGAIN_AFTER = Duration.ofSeconds(10);
+
+    private static final int OVERDUE_S = 2;
+    private static final Pattern SOCKET = Pattern.compile("\"webSocketDebuggerUrl\": *\"(ws:[^\"]*/page/[^\"]*)\"");
+    private static final Pattern VALUE = Pattern.compile("\"value\":\"([A-Za-z0-9+/=]*)\"");
+
+    private static final Pattern DATA = Pattern.compile("\"data\":\"([A-Za-z0-9+/=]*)\"");
+
+    private final Process process;
+    private final WebSocket socket;
+    private final BlockingQueue<String> answers = new LinkedBlockingQueue<>();
+    private int asked;
+
+    private LivePage(Process process, URI address) {
+        this.process = process;
+        this.socket = HttpClient.newHttpClient()
+                .newWebSocketBuilder()
+                .buildAsync(address, new Answers(answers))
+                .join();
+    }
+
+    /** @param directory for what the browser writes down */
+    public static LivePage open(Path directory, String url) throws Exception {
+        List<String> command =
+                Chromium.command(directory, "--window-size=1280,720", "--remote-debugging-port=0", "about:blank");
+        Process process = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolveSibling("browser.log").toFile())
+                .start();
+        Path ports = directory.resolve("DevToolsActivePort");
+        await().atMost(PATIENCE).until(() -> Files.exists(ports) && Files.size(ports) > 0);
+        URI pages = URI.create("http://127.0.0.1:" + Files.readAllLines(ports).get(0) + "/json/list");
+        LivePage page =
+                new LivePage(process, await().atMost(PATIENCE).until(() -> socket(pages), found -> found != null));
+        if (!url.equals("about:blank")) {
+            page.open(url); // Not on the command line: a load that fails while the browser starts is told to nobody.
+        }
+        return page;
+    }
+
+    /** For the message of a failure: where the page is, what it says, and what came of its requests. */
+    String account() {
+        return ask("[location.href, document.readyState, document.body?.innerText, ...performance"
+                + ".getEntriesByType('resource').map(each => each.name + ' ' + each.responseStatus)].join(' | ')");
+    }
+
+    private static URI socket(URI pages) throws IOException, InterruptedException {
+        HttpRequest request = HttpRequest.newBuilder(pages).build();
+        Matcher found = SOCKET.matcher(HttpClient.newHttpClient()
+                .send(request, HttpResponse.BodyHandlers.ofString())
+                .body());
+        return found.find() ? URI.create(found.group(1)) : null;
+    }
+
+    /** A message may come in parts. */
+    private static final class Answers implements WebSocket.Listener {
+        private final BlockingQueue<String> whole;
+        private final StringBuilder parts = new StringBuilder();
+
+        Answers(BlockingQueue<String> whole) {
+            this.whole = whole;
+        }
+
+        @Override
+        public CompletionStage<?> onText(WebSocket from, CharSequence data, boolean last) {
+            parts.append(data);
+            if (last) {
+                whole.add(parts.toString());
+                parts.setLength(0);
+            }
+            from.request(1);
+            return null;
+        }
+    }
+
+    private String call(String method, String parameters) {
+        return call(method, parameters, PATIENCE);
+    }
+
+    /** While an answer is overdue the browser is asked for something else, in case the answer only waits to be read. */
+    private String call(String method, String parameters, Duration patience) {
+        int id = ++asked;
+        send(id, method, parameters);
+        long untilNs = System.nanoTime() + patience.toNanos();
+        try {
+            while (System.nanoTime() < untilNs) {
+                String answer = answers.poll(OVERDUE_S, TimeUnit.SECONDS);
+                if (answer == null) {
+                    send(++asked, "Browser.getVersion", "{}");
+                } else if (answer.startsWith("{\"id\":" + id + ",")) {
+                    return answer;
+                }
+            }
+        } catch (InterruptedException e) {
+            throw new IllegalStateException(e);
+        }
+        throw new AssertionError("the browser did not answer " + method + " " + parameters);
+    }
+
+    private void send(int id, String method, String parameters) {
+        socket.sendText("{\"id\":" + id + ",\"method\":\"" + method + "\",\"params\":" + parameters + "}", true)
+                .join();
+    }
+
+    /** What an expression in the page is now, as text. */
+    public String ask(String expression) {
+        return ask(expression, PATIENCE);
+    }
+
+    private String ask(String expression, Duration patience) {
+        // In letters that no JSON has to encode.
+        String encoded =
+                "Promise.resolve(" + expression + ").then(it => btoa(unescape(encodeURIComponent(String(it)))))";
+        String answer = call(
+                "Runtime.evaluate",
+                "{\"awaitPromise\":true,\"expression\":" + new Json().text(encoded) + "}",
+                patience);
+        Matcher value = VALUE.matcher(answer);
+        assertThat(value.find()).as("%s: %s", expression, answer).isTrue();
+        return new String(Base64.getDecoder().decode(value.group(1)), UTF_8);
+    }
+
+    /** Waits until an expression is this. */
+    public void until(String expression, String expected) {
+        await(expression)
+                .atMost(PATIENCE)
+                .pollInterval(Duration.ofMillis(50))
+                .untilAsserted(
+                        () -> assertThat(ask(expression, ASK_AGAIN_AFTER)).isEqualTo(expected));
+    }
+
+    /** An expression for the button with that text in the element of a selector. */
+    public static String button(String within, String label) {
+        return "[...document.querySelectorAll('" + within
+                + " button:enabled')].find(each => each.textContent.includes('" + label + "'))";
+    }
+
+    /** Clicks with the mouse into the middle of what an expression finds. */
+    public void click(String element) {
+        until("!!(" + element + ")", "true");
+        String[] place = ask("(box => [box.x + box.width / 2, box.y + box.height / 2])(" + element
+                        + ".getBoundingClientRect())")
+                .split(",");
+        for (String kind : List.of("mousePressed", "mouseReleased")) {
+            String at = "{\"type\":\"%s\",\"x\":%s,\"y\":%s,\"button\":\"left\",\"clickCount\":1}";
+            call("Input.dispatchMouseEvent", at.formatted(kind, place[0], place[1]));
+        }
+    }
+
+    public void open(String url) {
+        await().atMost(PATIENCE)
+                .pollDelay(Duration.ZERO)
+                .pollInSameThread()
+                .until(
+                        () -> call("Page.navigate", "{\"url\":" + new Json().text(url) + "}"),
+                        answer -> !answer.contains("\"errorText\""));
+    }
+
+    /** Leaves the page first, so that nothing of it is taken for the new one, and the same address is loaded again. */
+    public void openAnew(String url) {
+        open("about:blank");
+        until("location.href", "about:blank");
+        open(url);
+    }
+
+    public void resize(int width, int height) {
+        String size = "{\"width\":%d,\"height\":%d,\"deviceScaleFactor\":1,\"mobile\":false}";
+        call("Emulation.setDeviceMetricsOverride", size.formatted(width, height));
+    }
+
+    /** @param colors {@code light} or {@code dark} */
+    public void prefer(String colors) {
+        call(
+                "Emulation.setEmulatedMedia",
+                "{\"features\":[{\"name\":\"prefers-color-scheme\",\"value\":\"" + colors + "\"}]}");
+    }
+
+    public byte[] png() {
+        return picture("png", "\"optimizeForSpeed\":true");
+    }
+
+    /** What it looks like, as WebP. */
+    byte[] picture() {
+        return picture("webp", "\"quality\":85");
+    }
+
+    /** The same of one element, in a quality that suits many pictures. */
+    byte[] pictureOf(String selector) {
+        String box =
+                ask("(box => JSON.stringify({x: box.x, y: box.y, width: box.width, height: box.height, scale: 1}))("
+                        + "document.querySelector('" + selector + "').getBoundingClientRect())");
+        return picture("webp", "\"quality\":50,\"clip\":" + box);
+    }
+
+    private byte[] picture(String format, String how) {
+        String answer = call("Page.captureScreenshot", "{\"format\":\"" + format + "\"," + how + "}");
+        Matcher data = DATA.matcher(answer);
+        assertThat(data.find()).as(answer).isTrue();
+        return Base64.getDecoder().decode(data.group(1));
+    }
+
+    @Override
+    public void close() {
+        socket.abort();
+        List<ProcessHandle> all = Stream.concat(process.descendants(), Stream.of(process.toHandle()))
+                .toList();
+        List<ProcessRef> known =
+                all.stream().flatMap(each -> ProcessRef.of(each.pid()).stream()).toList();
+        all.forEach(ProcessHandle::destroy);
+        // Or one writes into a directory that is being deleted.
+        await().atMost(PATIENCE).until(() -> known.stream().allMatch(each -> each.life() == ProcessRef.Life.GONE));
+    }
+}

@@ -1,0 +1,141 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Recorded;
+import kvctl.node.topology.Topology;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Commands that add and remove nodes, cut short between the cluster's yes and what is to be done here, or at work at
+ * the same time. Who names an address from another home does the first half alone.
+ */
+@Timeout(value = 20, unit = TimeUnit.MINUTES)
+final class MembersCutShortIT {
+    @TempDir
+    private Path home;
+
+    private Kvctl kvctl;
+
+    @AfterEach
+    void end() throws Exception {
+        SharedCluster.giveBack();
+    }
+
+    private String address(int node) {
+        return "127.0.0.1:" + (kvctl.basePort() + node - 1);
+    }
+
+    private ClusterDir dir() {
+        return kvctl.cluster("demo");
+    }
+
+    private List<String> written() {
+        return Recorded.read(dir()).present().stream().map(Topology.Node::name).toList();
+    }
+
+    /** Does to the cluster what the command does, and nothing here. */
+    private Kvctl.Ran clusterAlone(String... words) throws Exception {
+        Map<String, String> environment = Map.of(
+                "KVCTL_HOME",
+                home + "/elsewhere",
+                "KVCTL_TOKENS",
+                dir().tokensDir().toString(),
+                "KVCTL_CLUSTER",
+                address(1));
+        return kvctl.inside("elsewhere", List.of(), environment).run(words);
+    }
+
+    @Tag("long")
+    @Test
+    void aNodeThatComesWhileAnotherGoesStaysAndWhoIsWaitedForIsNamed() throws Exception {
+        kvctl = new Kvctl(home);
+        kvctl.up("--nodes", "4");
+        kvctl.run("kill", "n4").succeeds();
+        Kvctl.Running removal = kvctl.start("node", "remove", "n1");
+        await().atMost(5, TimeUnit.MINUTES).until(() -> removal.said().contains("kvctl start n4"));
+        kvctl.run("node", "add", "n5", "--empty").succeeds();
+        kvctl.run("start", "n4").succeeds();
+        assertThat(removal.end().succeeds().err()).containsOnlyOnce("kvctl start n4");
+        assertThat(written()).containsExactly("n2", "n3", "n4", "n5");
+        kvctl.cleanUp();
+    }
+
+    @Test
+    void theSameCommandFinishesARemoval() throws Exception {
+        kvctl = SharedCluster.take();
+        kvctl.run("node", "add", "n4", "--empty").succeeds();
+        clusterAlone("node", "remove", "n4").succeeds();
+        assertThat(kvctl.run("node", "remove", "n4").succeeds().out()).isEqualTo("node\nn4\n");
+        assertThat(written()).containsExactly("n1", "n2", "n3");
+        assertThat(dir().state("n4").alive()).isFalse();
+        assertThat(dir().dataDir("n4")).doesNotExist();
+        assertThat(kvctl.run("node", "remove", "n4").succeeds().err()).contains("'n4' was already removed");
+
+        kvctl.run("node", "add", "n4", "--empty").succeeds();
+        kvctl.run("kill", "n4").succeeds();
+        kvctl.run("-c", address(4) + "," + address(1), "node", "remove", "n4").succeeds();
+        assertThat(written()).containsExactly("n1", "n2", "n3");
+    }
+
+    @Test
+    void whatIsLeftOfARemovedNodeIsNotInTheWayOfTheNextOneOfItsName() throws Exception {
+        kvctl = SharedCluster.take();
+        kvctl.run("node", "add", "n4", "--empty").succeeds();
+        clusterAlone("node", "remove", "n4").succeeds();
+        Topology next = Recorded.read(dir());
+        next = next.removing(next.node("n4").id());
+        Recorded.write(dir(), next);
+        dir().write(Recorded.endpoints(next, dir().endpoints().startedMs()));
+
+        kvctl.run("node", "add", "n4", "--empty").succeeds();
+        assertThat(written()).containsExactly("n1", "n2", "n3", "n4");
+        kvctl.run("wait", "healthy").succeeds();
+        kvctl.run("node", "remove", "n4").succeeds();
+    }
+
+    /** Where another node was asked, too, a refusal is no certainty yet. */
+    private Kvctl.Ran surely(String... words) throws Exception {
+        Kvctl.Ran ran = clusterAlone(words);
+        while (ran.code() == 6) {
+            ran = clusterAlone(words);
+        }
+        return ran;
+    }
+
+    @Test
+    void theClusterIsToldOfANodeThatCanStartAndAnEarlierTryIsFinished() throws Exception {
+        kvctl = SharedCluster.take();
+        int port = kvctl.basePort() + 3;
+        try (ServerSocket taken = new ServerSocket(port, 1, InetAddress.getByName("127.0.0.1"))) {
+            assertThat(kvctl.run("node", "add", "n4").fails(8).err())
+                    .contains("Port " + taken.getLocalPort() + " for n4 is in use");
+        }
+        kvctl.run("node", "add", "n4", "--empty", "--port", "" + (port + 1)).succeeds();
+
+        String[] told = {"node", "add", "n5", "--host", "127.0.0.1", "--port", "" + (port + 2)};
+        surely(told).succeeds();
+        assertThat(surely(told).succeeds().err()).contains("added: true");
+        told[told.length - 1] = "" + port;
+        assertThat(surely(told).fails(7).err()).contains("Node 'n5' already exists");
+        assertThat(kvctl.run("node", "add", "n5", "--port", "" + port).fails(7).err())
+                .contains("kvctl node remove n5");
+        kvctl.run("node", "add", "n5", "--empty").succeeds();
+        assertThat(written()).containsExactly("n1", "n2", "n3", "n4", "n5");
+        kvctl.run("wait", "healthy").succeeds();
+        kvctl.run("node", "remove", "n5").succeeds();
+        kvctl.run("node", "remove", "n4").succeeds();
+    }
+}

@@ -1,0 +1,151 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import kvctl.client.KvClient;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Nodes of this machine come, go and lose their disks while somebody writes. */
+@Timeout(value = 20, unit = TimeUnit.MINUTES)
+final class MembersIT {
+    @TempDir
+    private Path home;
+
+    private Kvctl kvctl;
+
+    @BeforeEach
+    void takeAHome() throws Exception {
+        kvctl = new Kvctl(home);
+    }
+
+    @AfterEach
+    void end() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    @Tag("long")
+    @Test
+    void M5_D11_noneOfTheFirstNodesIsLeftAndNoWriteIsLostOrRefused() throws Exception {
+        kvctl.up();
+        AtomicBoolean over = new AtomicBoolean();
+        AtomicLong longestMs = new AtomicLong();
+        TreeMap<String, String> written = new TreeMap<>();
+        try (KvClient client = Kvctl.client(kvctl.basePort())) {
+            CompletableFuture<Void> writer = CompletableFuture.runAsync(() -> {
+                for (int i = 0; !over.get(); i++) {
+                    LockSupport.parkNanos(30_000_000); // The nodes need the processors, too.
+                    long startNs = System.nanoTime();
+                    client.put("k" + i % 500, "v" + i);
+                    longestMs.accumulateAndGet((System.nanoTime() - startNs) / 1_000_000, Math::max);
+                    written.put("k" + i % 500, "v" + i);
+                }
+            });
+            kvctl.run("node", "add", "n4").succeeds();
+            kvctl.run("node", "add", "n5").succeeds();
+            // Whose disk takes its time says nothing for a while, and is not lost for that.
+            kvctl.run("-e", "disk all slow 2s --for 6s", "-e", "node replace n4")
+                    .succeeds();
+            kvctl.run("node", "remove", "n1").succeeds();
+            assertThat(kvctl.run("node", "remove", "n2").succeeds().out()).isEqualTo("node\nn2\n");
+            kvctl.run("node", "add", "n6").succeeds();
+            kvctl.run("cluster", "up", "-f", edited().toString(), "--apply").succeeds();
+            over.set(true);
+            writer.join(); // Throws what ended it, if it was anything else.
+        }
+        System.out.println("members: longest put " + longestMs + " ms, " + written.size() + " keys");
+        assertThat(written).hasSizeGreaterThan(100);
+
+        kvctl.run("cluster", "down").succeeds();
+        Path file = edited();
+        Files.writeString(file, "read: stale\n", StandardOpenOption.APPEND); // That takes a start.
+        kvctl.run("cluster", "up", "-f", file.toString(), "-d").succeeds();
+        assertThat(kvctl.run("cluster", "up", "-f", file.toString(), "--apply")
+                        .succeeds()
+                        .err())
+                .contains("now matches " + file);
+        assertThat(kvctl.run("status").succeeds().out().lines().map(line -> line.split("\t")[0]))
+                .containsExactly("node", "n4", "n5", "n6");
+        try (KvClient client = Kvctl.client(kvctl.basePort() + 3)) {
+            written.forEach((key, value) -> assertThat(client.get(key)).isEqualTo(value));
+        }
+        whoNamesAnAddressChangesWhatIsThere("localhost:" + (kvctl.basePort() + 3));
+    }
+
+    /** @param address of n4 */
+    private void whoNamesAnAddressChangesWhatIsThere(String address) throws Exception {
+        kvctl.run("-c", address, "kill", "n5").succeeds();
+        String tokens = kvctl.cluster("demo").tokensDir().toString();
+        Kvctl elsewhere =
+                kvctl.inside("elsewhere", List.of(), Map.of("KVCTL_HOME", home + "/elsewhere", "KVCTL_TOKENS", tokens));
+        assertThat(elsewhere.run("-c", address, "start", "n5").fails(2).err())
+                .contains("None of your nodes on this machine runs at localhost:");
+        assertThat(elsewhere
+                        .run("-c", address, "node", "remove", "n5", "--yes")
+                        .succeeds()
+                        .err())
+                .contains("n5: { host: 127.0.0.1, port: " + (kvctl.basePort() + 4) + ", removed: true }");
+        assertThat(kvctl.run("status", "--no-header").succeeds().out().lines()).hasSize(2);
+    }
+
+    /** The topology as somebody edits it in the end. */
+    private Path edited() throws IOException {
+        int port = kvctl.basePort();
+        String nodes = "n4: {port: %d}, n5: {port: %d}, n6: {port: %d}".formatted(port + 3, port + 4, port + 5);
+        return Files.writeString(
+                home.resolve("edited.yaml"),
+                "cluster: demo\nnodes: {" + nodes + "}\ngroups: {g1: [n4, n5, n6], g2: [n4, n5, n6]}\n");
+    }
+
+    @Test
+    void whatWouldLeaveTooLittleIsRefused() throws Exception {
+        Kvctl shared = SharedCluster.take();
+        assertThat(shared.run("node", "remove", "n1").fails(9).err()).contains("Only 2 nodes would remain");
+        shared.run("kill", "n2").succeeds();
+        assertThat(shared.run("node", "replace", "n1").fails(9).err()).contains("no majority without n1");
+        assertThat(shared.run("replica", "remove", "g1", "n1").fails(9).err()).contains("2 replicas");
+        assertThat(shared.run("node", "add", "n3").succeeds().err()).contains("already exists", "Already done");
+        assertThat(shared.run("node", "add", "n2").fails(7).err()).as("killed").contains("already exists");
+        assertThat(shared.run("node", "add", "n7", "--host", "10.0.0.7")
+                        .fails(7)
+                        .err())
+                .contains("topology export");
+        assertThat(shared.run("node", "remove", "n9").fails(2).err()).contains("There is no node 'n9'");
+        SharedCluster.giveBack();
+    }
+
+    @Test
+    void D11_noOtherNodeIsEmptiedBeforeTheFirstOneHasCopiedEverything() throws Exception {
+        Kvctl shared = SharedCluster.take();
+        shared.run("put", "city", "Delhi").succeeds();
+        shared.run("isolate", "n1").succeeds();
+        // Its data is gone and the others don't reach it, as if the user had given up while it copied.
+        assertThat(shared.run("node", "replace", "n1", "--wait", "5s").code()).isNotZero();
+        assertThat(shared.run("--timeout", "10s", "node", "replace", "n2")
+                        .fails(9)
+                        .err())
+                .contains("no majority without n2", "n1 is not ready yet: ", "hint: kvctl wait healthy");
+        shared.run("heal").succeeds();
+        shared.run("wait", "healthy").succeeds();
+        shared.run("node", "replace", "n2").succeeds();
+        shared.run("stop", "n3").succeeds();
+        assertThat(shared.run("get", "city").succeeds().out()).isEqualTo("Delhi");
+        SharedCluster.giveBack();
+    }
+}

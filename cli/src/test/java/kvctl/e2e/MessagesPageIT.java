@@ -1,0 +1,139 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import kvctl.Chromium;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The messages of a real program, on the page and in the timeline. */
+@Timeout(value = 5, unit = TimeUnit.MINUTES)
+@Tag("alone")
+final class MessagesPageIT {
+    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final String STATE = "document.getElementById('state').textContent";
+
+    /** It tells no role until a write comes. Then both nodes commit another first entry, which quotes the value. */
+    private static final String PROGRAM = """
+            import json, sys
+            def send(dest, **body):
+                print(json.dumps({"src": me, "dest": dest, "body": body}), flush=True)
+            for line in sys.stdin:
+                message = json.loads(line)
+                me, body = message["dest"], message["body"]
+                if body["type"] == "write":
+                    send("n2" if me == "n1" else "n1", type="<i>gossip", value=body["value"])
+                if "value" in body:
+                    send("kvctl", type="state", role="follower", term=1, commit=1, log=[[1, me + body["value"]]])
+                if body["type"] in ("init", "write"):
+                    send(message["src"], type=body["type"] + "_ok", in_reply_to=body["msg_id"])
+            """;
+
+    @TempDir
+    Path temp;
+
+    private Kvctl kvctl;
+    private Kvctl.Running ui;
+    private FutureTask<LivePage> browser;
+
+    @AfterEach
+    void leaveNothing() throws Exception {
+        if (ui != null) {
+            ui.process().destroyForcibly().waitFor();
+        }
+        if (kvctl != null) {
+            kvctl.cleanUp();
+        }
+        if (browser != null) {
+            browser.get().close();
+        }
+    }
+
+    @Test
+    void aBrokenRuleLeadsToItsMessagesWhichStayTextAndAreKeptFromGuests() throws Exception {
+        assumeTrue(Chromium.isInstalled(), Chromium.MISSING);
+        Path profile = Files.createDirectories(temp.resolve("profile"));
+        browser = new FutureTask<>(
+                () -> LivePage.open(profile, "about:blank")); // Its start takes as long as the cluster's.
+        new Thread(browser).start();
+        kvctl = new Kvctl(temp.resolve("home"));
+        Path program = Files.writeString(temp.resolve("gossip.py"), PROGRAM);
+        String port = Integer.toString(kvctl.basePort());
+        kvctl.run(
+                        "cluster",
+                        "up",
+                        "-d",
+                        "--program",
+                        "python3 " + program,
+                        "--nodes",
+                        "2",
+                        "--base-port",
+                        port,
+                        "--wait",
+                        "60s")
+                .succeeds();
+        assertThat(kvctl.run("log", "-o", "table").succeeds().out()).contains("tells no roles and no logs");
+        ui = kvctl.start("ui", "--share", "127.0.0.1");
+        await().atMost(PATIENCE).until(() -> Files.readAllLines(ui.out()).size() == 2);
+        List<String> addresses = Files.readAllLines(ui.out());
+
+        LivePage page = browser.get();
+        page.open(addresses.get(0));
+        page.until("document.getElementById('state')?.textContent", "2 of 2 nodes up");
+        page.until("['slow', 'append', 'put'].map(id => document.getElementById(id).hidden)", "true,true,false");
+        page.ask("new MutationObserver(() => window.flown ||= " + texts(".flight text")
+                + ".includes('<i>gossip')).observe(document.body, {childList: true, subtree: true})");
+        kvctl.run("put", "key", "<i>secret").succeeds();
+        page.until("window.flown", "true");
+        page.until(STATE, "a rule of Raft was broken");
+        page.until(texts("#remark span") + ".join().includes('<i>secret')", "true");
+        String time = page.ask(texts("#remark b"));
+
+        page.click(LivePage.button("#remark", "Show messages"));
+        page.until("document.querySelectorAll('.row.wrong').length > 0", "true");
+        page.click(LivePage.button("#types", "<i>gossip"));
+        page.until(texts(".row .type"), "<i>gossip");
+        page.click("document.querySelector('.row .type')");
+        page.until(texts("#detail code"), "{\"type\": \"<i>gossip\", \"value\": \"<i>secret\"}");
+        assertThat(page.ask("document.querySelectorAll('main i').length")).isEqualTo("0");
+        assertThat(untilTheRemark(addresses.get(1))).doesNotContain("secret");
+
+        kvctl.run("kill", "all").succeeds();
+        String drawn = kvctl.run("timeline", "--messages", "--until", time, "-o", "table")
+                .succeeds()
+                .out();
+        assertThat(drawn).containsSubsequence("write", "<i>gossip", "!! ").doesNotContain("is killed");
+    }
+
+    private static String texts(String selector) {
+        return "[...document.querySelectorAll('" + selector + "')].map(each => each.textContent)";
+    }
+
+    /** What a page is told, until it has the remark both as an event and in a moment. */
+    private static String untilTheRemark(String address) throws Exception {
+        StringBuilder told = new StringBuilder();
+        try (BufferedReader in = new BufferedReader(
+                new InputStreamReader(URI.create(address + "events").toURL().openStream(), StandardCharsets.UTF_8))) {
+            while (told.indexOf("\"kind\":\"raft\"") < 0 || told.indexOf("\"kind\":\"remark\"") < 0) {
+                told.append(Objects.requireNonNull(in.readLine()));
+            }
+        }
+        return told.toString();
+    }
+}

@@ -1,0 +1,69 @@
+package kvctl.e2e;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
+/** An animated WebP file made of still ones of one size, as a browser takes them. */
+final class MovingPicture {
+    private static final int ANIMATED = 2;
+    private static final int OVERWRITE = 2;
+    private static final int CHUNK_HEADER_BYTES = 8;
+
+    private record Frame(byte[] image, int shownMs) {}
+
+    private final List<Frame> frames = new ArrayList<>();
+
+    /** @param still a whole file */
+    void add(byte[] still, int shownMs) {
+        frames.add(new Frame(image(still), shownMs));
+    }
+
+    /** The chunk with the pixels, its header included. */
+    private static byte[] image(byte[] still) {
+        ByteBuffer file = ByteBuffer.wrap(still).order(ByteOrder.LITTLE_ENDIAN);
+        int at = 12;
+        while (at < still.length) {
+            int next = at + CHUNK_HEADER_BYTES + (file.getInt(at + 4) + 1) / 2 * 2;
+            if (new String(still, at, 4, US_ASCII).equals("VP8 ")) {
+                return Arrays.copyOfRange(still, at, next);
+            }
+            at = next;
+        }
+        throw new IllegalArgumentException("no lossy picture");
+    }
+
+    /** The whole file; it repeats for ever. */
+    byte[] toBytes() {
+        ByteBuffer first = ByteBuffer.wrap(frames.get(0).image()).order(ByteOrder.LITTLE_ENDIAN);
+        int size = (first.getShort(14) & 0x3fff) - 1 | (first.getShort(16) & 0x3fff) - 1 << 16;
+        int bytes = frames.stream().mapToInt(frame -> 24 + frame.image().length).sum();
+        ByteBuffer out = ByteBuffer.allocate(12 + 18 + 14 + bytes).order(ByteOrder.LITTLE_ENDIAN);
+        out.put("RIFF".getBytes(US_ASCII)).putInt(out.capacity() - CHUNK_HEADER_BYTES);
+        out.put("WEBPVP8X".getBytes(US_ASCII)).putInt(10).putInt(ANIMATED);
+        putSize(out, size);
+        out.put("ANIM".getBytes(US_ASCII)).putInt(6).putInt(0).putShort((short) 0);
+        for (Frame frame : frames) {
+            out.put("ANMF".getBytes(US_ASCII)).putInt(16 + frame.image().length);
+            put24(out, 0);
+            put24(out, 0);
+            putSize(out, size);
+            put24(out, frame.shownMs());
+            out.put((byte) OVERWRITE).put(frame.image());
+        }
+        return out.array();
+    }
+
+    private static void putSize(ByteBuffer out, int size) {
+        put24(out, size & 0xffff);
+        put24(out, size >>> 16);
+    }
+
+    private static void put24(ByteBuffer out, int number) {
+        out.putShort((short) number).put((byte) (number >>> 16));
+    }
+}

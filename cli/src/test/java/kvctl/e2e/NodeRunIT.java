@@ -1,0 +1,165 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import kvctl.client.KvClient;
+import kvctl.protocol.NodeSight;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** {@code node run} as whoever runs services starts and stops it. */
+final class NodeRunIT {
+    /** Without a leader that steps down, nobody asks for votes for so long. */
+    private static final int ELECTION_MS = 3000;
+
+    @TempDir
+    Path temp;
+
+    private Kvctl kvctl;
+
+    @BeforeEach
+    void takeAHome() throws IOException {
+        kvctl = new Kvctl(temp);
+    }
+
+    @AfterEach
+    void leaveNothing() throws Exception {
+        kvctl.killNodes();
+    }
+
+    private String topology(int nodes) {
+        StringBuilder names = new StringBuilder();
+        for (int i = 1; i <= nodes; i++) {
+            names.append(i == 1 ? "" : ", ").append("n").append(i);
+        }
+        return """
+                cluster: services
+                base_port: %d
+                nodes: { %s }
+                groups: { g1: [%s] }
+                node: { election: %dms }
+                """.formatted(kvctl.basePort(), names.toString().replaceAll("(n\\d)", "$1: {}"), names, ELECTION_MS);
+    }
+
+    private Kvctl.Running start(String node, Map<String, String> environment) throws IOException {
+        return kvctl.inside(node, List.of(), environment)
+                .start("node", "run", "--data", temp.resolve(node + "/data").toString());
+    }
+
+    @Test
+    void aNodeThatIsStoppedHandsOverWhatItLedAndEndsWithZero() throws Exception {
+        List<Kvctl.Running> nodes = new ArrayList<>();
+        for (String node : List.of("n1", "n2", "n3")) {
+            nodes.add(start(node, Map.of("KVCTL_TOPOLOGY", topology(3), "KVCTL_NODE", node)));
+        }
+        List<String> addresses = Stream.of(0, 1, 2)
+                .map(i -> "127.0.0.1:" + (kvctl.basePort() + i))
+                .toList();
+        try (KvClient client =
+                KvClient.builder().endpoints(addresses).requestTimeoutMs(60_000).build()) {
+            client.put("k", "1");
+            NodeSight.Replica led = led(client);
+            int leader = led.leaderId();
+            Kvctl.Running stopped = nodes.get(leader - 1);
+            stopped.process().destroy();
+            Kvctl.Ran ran = stopped.end().succeeds();
+            assertThat(ran.out())
+                    .contains("ready: n" + leader + " listens at 127.0.0.1:")
+                    .contains("stopped");
+            assertThat(ran.err()).isEmpty();
+            client.put("k", "2");
+            for (int node = 1; node <= 3; node++) {
+                if (node != leader) {
+                    assertThat(client.await(client.sightAsync(node, 0, 60_000)).events())
+                            .as("nobody waits until it has heard nothing for " + ELECTION_MS + " ms")
+                            .noneMatch(event -> event.kind().equals("silence") && event.term() == led.term());
+                }
+            }
+        }
+    }
+
+    @Test
+    void aNodeListensWhereItIsToldToAndTellsClientsSo() throws Exception {
+        String address = "127.0.0.1:" + (kvctl.basePort() + 1);
+        kvctl.inside("n1", List.of(), Map.of("KVCTL_TOPOLOGY", topology(1), "KVCTL_NODE", "n1"))
+                .start(
+                        "node",
+                        "run",
+                        "--data",
+                        temp.resolve("n1/data").toString(),
+                        "--listen",
+                        address,
+                        "--advertise",
+                        address);
+
+        try (KvClient client = Kvctl.client(kvctl.basePort() + 1)) {
+            client.put("k", "1");
+
+            assertThat(client.await(client.mapAsync()).nodes().get(0).port()).isEqualTo(kvctl.basePort() + 1);
+        }
+    }
+
+    /** What a replica says of the leader once all three nodes say the same. */
+    private static NodeSight.Replica led(KvClient client) {
+        return await().atMost(60, TimeUnit.SECONDS)
+                .ignoreExceptions()
+                .until(
+                        () -> {
+                            Map<String, NodeSight.Replica> said = new HashMap<>();
+                            for (int node = 1; node <= 3; node++) {
+                                NodeSight sight = client.await(client.sightAsync(node, 0, 10_000));
+                                NodeSight.Replica replica = sight.replica(1);
+                                said.put(replica.leaderId() + " in term " + replica.term(), replica);
+                            }
+                            return said.size() == 1 ? said.values().iterator().next() : null;
+                        },
+                        replica -> replica != null && replica.leaderId() != 0);
+    }
+
+    /** A socket as systemd has it, which Perl can listen to and Java can't. */
+    @Test
+    void systemdHearsThatANodeNeedsTimeAndWhenItIsReady() throws Exception {
+        for (String program : List.of("perl", "systemd-notify")) {
+            boolean isHere = Stream.of(System.getenv("PATH").split(":"))
+                    .anyMatch(folder -> Files.isExecutable(Path.of(folder, program)));
+            assumeTrue(isHere, "not tested: there is no " + program + " here");
+        }
+        Path socket = temp.resolve("notify");
+        Path heard = temp.resolve("heard");
+        Process systemd = new ProcessBuilder("perl", "-MIO::Socket::UNIX", "-e", """
+                        $s = IO::Socket::UNIX->new(Type => SOCK_DGRAM, Local => $ARGV[0]) or die; $| = 1;
+                        while (defined $s->recv($m, 4096)) { print "$m\\n" }
+                        """, socket.toString())
+                .redirectOutput(heard.toFile())
+                .start();
+        try {
+            await().atMost(60, TimeUnit.SECONDS).until(() -> Files.exists(socket));
+            Map<String, String> environment = new HashMap<>();
+            environment.put(
+                    "KVCTL_TOPOLOGY",
+                    Files.writeString(temp.resolve("one.yaml"), topology(1)).toString());
+            environment.put("KVCTL_NODE", "n1");
+            environment.put("NOTIFY_SOCKET", socket.toString());
+            Kvctl.Running node = start("n1", environment);
+            await().atMost(60, TimeUnit.SECONDS)
+                    .untilAsserted(() ->
+                            assertThat(heard).content().containsSubsequence("EXTEND_TIMEOUT_USEC=90000000", "READY=1"));
+            assertThat(node.process().isAlive()).isTrue();
+        } finally {
+            systemd.destroyForcibly().waitFor();
+        }
+    }
+}

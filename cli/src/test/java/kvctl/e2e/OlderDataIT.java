@@ -1,0 +1,159 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Clusters of older releases start with all they had. {@code killed-under-load.zip} is one of three nodes in format 2:
+ * five keys {@code city1} to {@code city5} were put and the last one deleted, {@code city1} was appended to, 200 keys
+ * begin with {@code old:}, and all nodes were killed when a load had put 35 of the keys {@code load:}.
+ * The resource folder {@code release-da4996ad} describes its own files.
+ */
+final class OlderDataIT {
+    private static final String APPENDED = "19a2b3c4d5e-7c1e9a0b12345678-1";
+
+    private static final Path RELEASE =
+            Path.of("src/test/resources/release-da4996ad").toAbsolutePath();
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    @TempDir
+    Path temp;
+
+    private Kvctl kvctl;
+
+    @AfterEach
+    void down() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    @Test
+    void aClusterThatWasKilledUnderLoadGoesOn() throws Exception {
+        kvctl = new Kvctl(temp.resolve("home"));
+        unpack("/format2/killed-under-load.zip", temp.resolve("home"));
+        kvctl.up();
+        kvctl.run("wait", "healthy").succeeds();
+        assertThat(kvctl.run("get", "city1").succeeds().out()).isEqualTo("Delhi1!");
+        kvctl.run("append", "city1", "!", "--request-id", APPENDED).succeeds();
+        assertThat(kvctl.run("get", "city1").succeeds().out())
+                .as("a repeated write takes effect once, also over an upgrade")
+                .isEqualTo("Delhi1!");
+        kvctl.run("get", "city5").fails(3);
+        assertThat(kvctl.run("scan", "old:", "--count").succeeds().out().strip())
+                .endsWith("200");
+        assertThat(kvctl.run("scan", "load:", "--count").succeeds().out().strip())
+                .endsWith("35");
+    }
+
+    @Test
+    void flushedAndLoggedWritesKeepTheirValuesVersionsTtlsAndRequestIds() throws Exception {
+        startReleasedCluster();
+        await().atMost(Duration.ofSeconds(60))
+                .until(() -> kvctl.run("get", "logged:expiring").code() == 3);
+        assertKeys("keys.ndjson");
+
+        repeatWrites("flushed", "19a2b3c4d5e-7c1e9a0b12345678");
+        repeatWrites("logged", "19a2b3c4d5f-7c1e9a0b12345678");
+        assertKeys("keys.ndjson");
+
+        long version = versionOf("get", "logged:counter");
+        assertThat(versionOf("incr", "logged:counter")).isGreaterThan(version);
+        assertThat(kvctl.run("get", "logged:counter").succeeds().out()).isEqualTo("43");
+    }
+
+    @Test
+    void backupAndCheckpointRestoreTheirValuesAndTtls() throws Exception {
+        startReleasedCluster();
+
+        kvctl.run("checkpoint", "restore", "flushed", "--yes", "--wait", "120s").succeeds();
+        assertKeys("checkpoint-keys.ndjson", "version");
+
+        kvctl.run("delete", "--prefix", "flushed", "--yes").succeeds();
+        kvctl.run("delete", "--prefix", "{flushed}", "--yes").succeeds();
+        kvctl.run("restore", RELEASE.resolve("keys.backup").toString()).succeeds();
+        assertKeys("keys.ndjson", "version");
+    }
+
+    private void startReleasedCluster() throws Exception {
+        kvctl = new Kvctl(temp.resolve("home"));
+        unpack("/release-da4996ad/home.zip", temp.resolve("home"));
+        kvctl.up();
+        kvctl.run("wait", "healthy").succeeds();
+    }
+
+    /** Repeats the writes that have a request id. Each must report its original result. */
+    private void repeatWrites(String prefix, String session) throws Exception {
+        String script = """
+                incr PREFIX:counter 2 --request-id SESSION-1
+                append PREFIX:appended once --request-id SESSION-2
+                txn if {PREFIX}:lock absent then put {PREFIX}:lock owner --ttl 3000d incr {PREFIX}:balance 90 --request-id SESSION-3
+                """.replace("PREFIX", prefix).replace("SESSION", session);
+        Path file = Files.writeString(temp.resolve("repeat.kv"), script);
+        assertThat(kvctl.run("-f", file.toString()).succeeds().out()).startsWith("42\n");
+
+        URI incr = URI.create("http://127.0.0.1:" + kvctl.basePort() + "/incr?key=" + prefix
+                + ":http-counter&by=7&request-id=order-1");
+        await().atMost(Duration.ofSeconds(60))
+                .ignoreExceptionsInstanceOf(IOException.class)
+                .untilAsserted(() -> {
+                    try (InputStream sum = incr.toURL().openStream()) {
+                        assertThat(sum).hasContent("7");
+                    }
+                });
+    }
+
+    /** Compares all keys with a listing by the release. TTLs count only while a node runs, so the date does not matter. */
+    private void assertKeys(String listing, String... ignoredFields) throws Exception {
+        List<String> expected = Files.readAllLines(RELEASE.resolve(listing));
+        List<String> actual =
+                kvctl.run("scan", "-o", "ndjson").succeeds().out().lines().toList();
+        assertThat(normalize(actual, ignoredFields)).containsExactlyElementsOf(normalize(expected, ignoredFields));
+    }
+
+    /** Keeps the stored fields of each row, with the TTL rounded to hours. */
+    private static List<JsonNode> normalize(List<String> rows, String... ignoredFields) throws IOException {
+        List<JsonNode> normalized = new ArrayList<>();
+        for (String line : rows) {
+            ObjectNode row = (ObjectNode) JSON.readTree(line);
+            long ttlHours = Math.round(row.path("ttl_ms").asDouble() / 3_600_000);
+            row.retain("key", "value", "value_base64", "version").remove(List.of(ignoredFields));
+            normalized.add(row.put("ttl_hours", ttlHours));
+        }
+        return normalized;
+    }
+
+    private long versionOf(String command, String key) throws Exception {
+        return JSON.readTree(kvctl.run(command, key, "-o", "json").succeeds().out())
+                .get("version")
+                .asLong();
+    }
+
+    private static void unpack(String name, Path to) throws IOException {
+        try (InputStream in = OlderDataIT.class.getResourceAsStream(name);
+                ZipInputStream zip = new ZipInputStream(in)) {
+            for (ZipEntry each = zip.getNextEntry(); each != null; each = zip.getNextEntry()) {
+                Path file = to.resolve(each.getName());
+                Files.createDirectories(each.isDirectory() ? file : file.getParent());
+                if (!each.isDirectory()) {
+                    Files.copy(zip, file);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,155 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.lang.reflect.Method;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import javax.tools.ToolProvider;
+import kvctl.cli.Shipped;
+import kvctl.cluster.local.ProcessRef;
+import org.apiguardian.api.API;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.platform.commons.annotation.Testable;
+import org.opentest4j.AssertionFailedError;
+
+/** The test of a program of one's own that the README shows runs as it stands, with the shipped jar and JUnit, and nothing else. */
+final class OwnTestIT {
+    private static final Pattern TEST = Pattern.compile("(?s)```java\n([^`]*?class (\\w+) \\{[^`]*?@Test[^`]*)```");
+
+    /** What a project has that uses JUnit. */
+    private static final List<Path> JUNIT = Stream.of(Test.class, Testable.class, API.class, AssertionFailedError.class)
+            .map(type -> Path.of(
+                    type.getProtectionDomain().getCodeSource().getLocation().getPath()))
+            .toList();
+
+    @TempDir
+    Path temp;
+
+    @Test
+    void theTestOfTheReadmePasses() throws Exception {
+        Matcher shown = TEST.matcher(Files.readString(Path.of("..", "README.md")));
+        assertThat(shown.find()).isTrue();
+        passes(shown.group(2), shown.group(1));
+    }
+
+    @Test
+    void whatIsBrokenCanBeMended() throws Exception {
+        passes("Verbs", """
+                import kvctl.client.KvClient;
+                import kvctl.cluster.Cluster;
+                import kvctl.cluster.LocalCluster;
+
+                class Verbs {
+                    void all() {
+                        try (LocalCluster cluster = Cluster.start(3); KvClient client = cluster.client()) {
+                            String first = cluster.leaderOf("a");
+                            cluster.kill(first);
+                            client.put("a", "1");
+                            cluster.restart(first);
+                            cluster.awaitHealthy();
+                            String second = cluster.leaderOf("a");
+                            cluster.isolate(second);
+                            client.put("a", "2");
+                            if (cluster.leaderOf("a").equals(second)) {
+                                throw new AssertionError("a node that is cut off still leads");
+                            }
+                            cluster.heal();
+                            cluster.pause(second);
+                            cluster.resume(second);
+                            cluster.awaitHealthy();
+                        }
+                    }
+                }
+                """);
+    }
+
+    /** Runs {@link LifecycleProgram} in a JVM with Arabic digits, and kills that JVM while its node is paused. */
+    @Test
+    void lifecycleMethodsWorkInEveryStateAndPausedNodeEndsWithTheJvm() throws Exception {
+        Shipped.cache();
+        Path log = temp.resolve("program.log");
+        Process program = new ProcessBuilder(
+                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                        "-XX:TieredStopAtLevel=1",
+                        "-XX:+UseSerialGC",
+                        "-Duser.language=ar",
+                        "-Duser.country=EG",
+                        "-Djava.io.tmpdir=" + temp,
+                        "-cp",
+                        Shipped.COMMAND + ":" + System.getProperty("java.class.path"),
+                        LifecycleProgram.class.getName())
+                .redirectError(log.toFile())
+                .start();
+        List<ProcessRef> children = new ArrayList<>();
+        try {
+            String line = program.inputReader(StandardCharsets.UTF_8).readLine();
+            program.children().forEach(child -> ProcessRef.of(child.pid()).ifPresent(children::add));
+            assertThat(line).as(Files.readString(log)).isEqualTo("paused");
+            assertThat(children).anyMatch(child -> child.life() == ProcessRef.Life.PAUSED);
+            program.destroyForcibly().waitFor();
+            await().atMost(Duration.ofSeconds(60))
+                    .until(() -> children.stream().allMatch(child -> child.life() == ProcessRef.Life.GONE));
+        } finally {
+            program.destroyForcibly();
+            children.forEach(ProcessRef::kill);
+        }
+    }
+
+    /** Calls each method of the class. */
+    private void passes(String name, String code) throws Exception {
+        Path source = Files.writeString(temp.resolve(name + ".java"), code);
+        List<Path> jars =
+                Stream.concat(Stream.of(Shipped.COMMAND, temp), JUNIT.stream()).toList();
+        String path = jars.stream().map(Path::toString).collect(Collectors.joining(":"));
+        String[] words = {"-cp", path, "-d", temp.toString(), source.toString()};
+        assertThat(ToolProvider.getSystemJavaCompiler().run(null, null, null, words))
+                .isZero();
+        Shipped.cache(); // The build names it in the environment of this process.
+        List<Path> before = leftovers();
+        List<URL> places = new ArrayList<>();
+        for (Path each : jars) {
+            places.add(each.toUri().toURL());
+        }
+        try (URLClassLoader loader =
+                new URLClassLoader(places.toArray(URL[]::new), ClassLoader.getPlatformClassLoader())) {
+            Class<?> test = loader.loadClass(name);
+            Object made = constructed(test);
+            for (Method method : test.getDeclaredMethods()) {
+                if (!method.isSynthetic()) {
+                    method.setAccessible(true);
+                    method.invoke(made);
+                }
+            }
+        }
+        assertThat(leftovers()).isEqualTo(before);
+    }
+
+    private static Object constructed(Class<?> type) throws ReflectiveOperationException {
+        var constructor = type.getDeclaredConstructor();
+        constructor.setAccessible(true);
+        return constructor.newInstance();
+    }
+
+    /** Folders of clusters that tests have made. */
+    private static List<Path> leftovers() throws IOException {
+        try (var all = Files.list(Path.of(System.getProperty("java.io.tmpdir")))) {
+            return all.filter(each -> each.getFileName().toString().startsWith("kvctl-test-"))
+                    .sorted()
+                    .toList();
+        }
+    }
+}

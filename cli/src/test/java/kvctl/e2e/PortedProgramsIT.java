@@ -1,0 +1,163 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import kvctl.cluster.process.ProgramCommand;
+import kvctl.text.ExitCode;
+import org.awaitility.core.ThrowingRunnable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Programs with a port of their own: the example with Redis, a store that speaks HTTP, and some that are of no use. */
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+final class PortedProgramsIT {
+    private static final Path EXAMPLES =
+            Path.of("../examples/programs").toAbsolutePath().normalize();
+    private static final Path STORE =
+            Path.of("src/test/resources/kvctl/e2e/http_store.py").toAbsolutePath();
+
+    @TempDir
+    Path temp;
+
+    private Kvctl kvctl;
+
+    @BeforeEach
+    void takeAHome() throws IOException {
+        kvctl = new Kvctl(temp.resolve("home"));
+    }
+
+    @AfterEach
+    void leaveNothing() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    @Tag("long")
+    @Test
+    void checkFindsTheWriteThatTheFailOverOfRedisLoses() throws Exception {
+        String example = Files.readString(EXAMPLES.resolve("redis.yaml")).replace("7921", "" + kvctl.basePort());
+        Path file = Files.writeString(temp.resolve("redis.yaml"), example + "  folder: " + EXAMPLES + "\n");
+        kvctl.up("-f", file.toString());
+        untilCalm(() -> {
+            ok("put", "city", "Del");
+            ok("append", "city", "hi");
+            assertThat(ok("get", "city")).isEqualTo("Delhi");
+            ok("delete", "city");
+            kvctl.run("get", "city").fails(ExitCode.NOT_FOUND.code());
+        });
+        assertThat(kvctl.run("cas", "city", "a", "b").err()).contains("RESP has no 'cas'");
+        assertThat(kvctl.run("drop", "all", "5%").err()).contains("'drop' needs messages");
+        assertThat(ok("nemesis", "run", "--faults", "all", "--for", "2m", "--plan"))
+                .contains("clog", "leader(g1)")
+                .doesNotContain("drop", "duplicate", "reorder");
+        String report = temp.resolve("check.html").toString();
+        untilCalm(() -> assertThat(ok("check", "run", "--for", "1s", "--report", report))
+                .contains("\nok\t"));
+
+        Kvctl.Ran check = kvctl.run(
+                "check", "run", "--for=60s", "--nemesis=partition", "--every=6s", "--seed=1", "--report", report);
+        assertThat(check.fails(ExitCode.VIOLATED.code()).out()).contains("\nviolated\t", "fit in no order");
+
+        ok("wait", "healthy");
+        assertThat(kvctl.run("kill", "leader:g1").succeeds().err()).doesNotContain("majority");
+        ok("put", "city", "Agra");
+        assertThat(ok("get", "city")).isEqualTo("Agra");
+        assertThat(ok("status", "-o", "json")).as("a master needs no majority").contains("\"can_lose\":0");
+    }
+
+    /** On a busy machine the replica takes a slow master for a dead one, and that fail-over loses writes, too. */
+    private static void untilCalm(ThrowingRunnable steps) {
+        await().atMost(Duration.ofMinutes(2)).pollInSameThread().untilAsserted(steps);
+    }
+
+    @Test
+    void aStoreThatSpeaksHttpIsAskedAndItsLinksAreBroken() throws Exception {
+        String command = "python3 " + ProgramCommand.quoted(STORE.toString()) + " {name} {port} {peers}";
+        List<String> up = List.of("--program", command, "--speaks", "http", "--nodes", "2");
+        kvctl.up(up.toArray(String[]::new));
+        ok("put", "a b/ü", "1");
+        assertThat(ok("get", "a b/ü")).isEqualTo("1");
+        awaitLog("n2", "n2 COPY /kv/a%20b%2F%C3%BC");
+        ok("delete", "a b/ü");
+        kvctl.run("get", "a b/ü").fails(ExitCode.NOT_FOUND.code());
+        assertThat(kvctl.run("append", "a", "1").err()).contains("HTTP has no 'append': only get, put, delete.");
+
+        assertUnknown("fails");
+        assertThat(log("n1").lines()).as("an unknown write is not repeated").containsOnlyOnce("n1 PUT /kv/fails");
+        assertUnknown("hangs-up");
+        ok("clog", "n1>n2");
+        assertUnknown("clogged");
+        assertThat(log("n2")).doesNotContain("COPY /kv/clogged");
+        ok("heal");
+        awaitLog("n2", "COPY /kv/clogged");
+
+        ok("throttle", "n1-n2", "16KiB/s");
+        long startNs = System.nanoTime();
+        ok("put", "large", "x".repeat(8192));
+        assertThat(Duration.ofNanos(System.nanoTime() - startNs)).isGreaterThan(Duration.ofMillis(490));
+
+        ok("cluster", "down", "program");
+        kvctl.up(up.toArray(String[]::new));
+        assertThat(log("n1").lines().filter(line -> line.contains("listens on")).toList())
+                .as("the same ports after a restart")
+                .hasSize(2)
+                .satisfies(both -> assertThat(both.get(1)).isEqualTo(both.get(0)));
+    }
+
+    @Test
+    void aProgramThatDoesNotListenIsToldWhereItShould() throws Exception {
+        assertThat(failedStart("exec sleep 600 # {port}", "300ms"))
+                .contains("n1 accepts no connection after 300 ms. It must listen on 127.0.0.1, port ");
+        assertThat(kvctl.run("cluster", "up", "--program", "a {port}").fails(2).err())
+                .isEqualTo("{port} needs a program with a port of its own: add '--speaks resp' or '--speaks http'.\n");
+    }
+
+    /** The program never accepts a connection, so it serves nobody while it lives. */
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void aProgramThatListensOnAllAddressesIsEnded() throws Exception {
+        String program = "python3 -c 'import socket, time; s = socket.create_server((\"\", 0)); time.sleep(600)'";
+        assertThat(failedStart(program + " {port}", "60s"))
+                .containsPattern(
+                        "n1 was ended, because other machines could reach its port \\d+. It must bind to 127.0.0.1.");
+    }
+
+    private String failedStart(String command, String wait) throws Exception {
+        String port = "--base-port=" + kvctl.basePort();
+        return kvctl.run(
+                        "cluster", "up", "-d", "--nodes=1", port, "--speaks=http", "--wait", wait, "--program", command)
+                .fails(ExitCode.CONFIG.code())
+                .err();
+    }
+
+    /** The client of a busy machine may run out of time before the write has left it. */
+    private void assertUnknown(String key) {
+        await().atMost(Duration.ofMinutes(1))
+                .until(() ->
+                        kvctl.run("put", key, "1", "--timeout", "500ms").code() == ExitCode.UNKNOWN_OUTCOME.code());
+    }
+
+    private String ok(String... words) throws Exception {
+        return kvctl.run(words).succeeds().out();
+    }
+
+    private String log(String node) throws Exception {
+        return ok("cluster", "logs", node);
+    }
+
+    private void awaitLog(String node, String text) {
+        await().atMost(Duration.ofMinutes(1)).until(() -> log(node).contains(text));
+    }
+}

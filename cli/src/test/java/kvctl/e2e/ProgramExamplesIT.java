@@ -1,0 +1,129 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.view.Survey;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The Raft of {@code examples/programs} passes the check, and each of its mistakes is found. */
+final class ProgramExamplesIT {
+    private static final Path EXAMPLES =
+            Path.of("../examples/programs").toAbsolutePath().normalize();
+
+    @TempDir
+    Path temp;
+
+    private Kvctl kvctl;
+
+    @BeforeEach
+    void takeAHome() throws Exception {
+        kvctl = new Kvctl(temp.resolve("a home")); // The blank is in {data}.
+    }
+
+    @AfterEach
+    void leaveNothing() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    private void up(String program, String arguments, int nodes) throws Exception {
+        kvctl.up("--program", "'" + EXAMPLES.resolve(program) + "' " + arguments + " {data}", "--nodes", "" + nodes);
+        kvctl.run("wait", "healthy").succeeds();
+    }
+
+    /** A write that a program never answers is unknown only when its time is over. */
+    private Kvctl.Ran check(String nemesis, String every, int seed) throws Exception {
+        String report = temp.resolve("check.html").toString();
+        return kvctl.run(
+                "check",
+                "run",
+                "--for",
+                "60s",
+                "--nemesis",
+                nemesis,
+                "--every",
+                every,
+                "--seed",
+                "" + seed,
+                "--timeout",
+                "2s",
+                "--report",
+                report);
+    }
+
+    @Tag("long")
+    @Test
+    void theCorrectOneStaysLinearizableAndKeepsItsData() throws Exception {
+        up("raft.py", "", 5);
+        kvctl.run("put", "city", "Delhi").succeeds();
+        assertThat(kvctl.run("send", "leader:g1", "{\"type\": \"read\"}")
+                        .succeeds()
+                        .out())
+                .contains("a field is missing");
+        assertThat(kvctl.run("-c", "127.0.0.1:" + kvctl.basePort(), "check", "run")
+                        .fails(2)
+                        .err())
+                .contains("not an address");
+        assertThat(check("kill,pause,partition,drop", "5s", 1).succeeds().out()).contains("\nok\t");
+
+        kvctl.run("checkpoint", "save", "before").succeeds();
+        assertThat(kvctl.run("-e", "wait healthy", "-e", "cas city Pune Agra")
+                        .fails(7)
+                        .err())
+                .contains("does not hold 'Pune'");
+        kvctl.run("checkpoint", "restore", "before", "--yes").succeeds();
+        assertThat(kvctl.run("get", "city").succeeds().out()).isEqualTo("Delhi");
+        assertThat(kvctl.run("status").succeeds().err())
+                .as("no rule of Raft is broken")
+                .isEmpty();
+    }
+
+    @Tag("long")
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "1 | isolate | before any of its own | append",
+                "2 | kill    | and has forgotten that | The last messages of",
+                "3 | isolate | this answer is impossible | in_reply_to"
+            })
+    void eachMistakeIsFoundWithinAMinute(String mistake, String nemesis, String seen, String shown) throws Exception {
+        up("mistakes.py", mistake, 3);
+        Kvctl.Ran ran = check(nemesis, "4s", mistake.equals("2") ? seedThatKillsAFollowerFirst() : 1)
+                .fails(11);
+        assertThat(ran.out()).contains("\nviolated\t", seen);
+        assertThat(ran.err()).contains(shown, "timeline --messages --until");
+        if (mistake.equals("2")) {
+            assertThat(kvctl.run("status").err()).contains(seen);
+            kvctl.run("restart", "all").succeeds();
+            assertThat(kvctl.run("status").err())
+                    .as("of the program before the restart")
+                    .doesNotContain(seen);
+        }
+    }
+
+    /**
+     * A forgotten vote shows only where a voter comes back in the term of its vote, so the death of a leader shows nothing, and
+     * a whole minute of kills may miss it. Seed 1 begins with n1, seed 10 with n2.
+     */
+    private int seedThatKillsAFollowerFirst() {
+        ClusterDir dir = kvctl.cluster("program");
+        return "n1".equals(Survey.of(dir, dir.endpoints().nodes(), 60_000).leader("g1")) ? 10 : 1;
+    }
+
+    @Test
+    void aClassFindsTheMistake() throws Exception {
+        up("mistakes.py", "3", 3);
+        assertThat(kvctl.run("lesson", "crash").fails(7).err()).contains("needs kvctl's own nodes");
+        assertThat(kvctl.run("lesson", "mistake", "--auto").succeeds().out())
+                .contains("The answer is 3: the read without asking", "read_ok");
+        assertThat(kvctl.run("faults", "--no-header").succeeds().out()).isEmpty();
+    }
+}

@@ -1,0 +1,254 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import kvctl.cli.core.monitor.MessageFiles;
+import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.local.StageDir;
+import kvctl.node.external.LoggedMessage;
+import kvctl.node.external.LoggedMessage.Fate;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Somebody's own program as a cluster: what it does wrong, what is done to it, and that nothing is left of it. */
+final class ProgramsIT {
+    private static final Path PROGRAMS = Path.of("src/test/resources/kvctl/e2e").toAbsolutePath();
+    private static final String CLUMSY = "python3 '" + PROGRAMS.resolve("clumsy.py") + "'";
+    private static final String RING = "python3 '" + PROGRAMS.resolve("ring.py") + "'";
+
+    /** A script with a child that takes no notice of the end of its input. */
+    private static final String STUBBORN = "sleep 600 & " + CLUMSY + "; wait";
+
+    private static final Duration PATIENCE = Duration.ofSeconds(60);
+
+    @TempDir
+    Path temp;
+
+    private Kvctl kvctl;
+
+    @BeforeEach
+    void takeAHome() throws Exception {
+        kvctl = new Kvctl(temp.resolve("home"));
+    }
+
+    @AfterEach
+    void leaveNothing() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    @Tag("long")
+    @Test
+    void aProgramThatDoesNotStartSaysWhyAndTheNextOneStarts() throws Exception {
+        assertThat(failsToStart(CLUMSY + " buffered", "8s"))
+                .contains("its output is buffered and came only at its end");
+        assertThat(failsToStart(CLUMSY + " indented", "60s"))
+                .contains("Line 1 of n1's output is no message, as it does not end on its line: '{'.");
+        assertThat(failsToStart(CLUMSY + " long", "60s")).contains("is no message, as it is no JSON:");
+        assertThat(failsToStart(CLUMSY + " endless", "60s")).contains("is no message, as it has more than 16 MiB:");
+        assertThat(failsToStart("python3 -c 'import nothing'", "60s"))
+                .contains("exit code 1 before it was ready. Its last words: ModuleNotFoundError");
+        assertThat(stage().process()).isEmpty();
+
+        assertThat(kvctl.up("--program", CLUMSY, "--nodes", "2").err()).contains("It can do whatever you can");
+        assertThat(kvctl.run("check", "echo").succeeds().out()).contains("\nok\t200");
+    }
+
+    private String failsToStart(String program, String wait) throws Exception {
+        String port = Integer.toString(kvctl.basePort());
+        return kvctl.run(
+                        "cluster",
+                        "up",
+                        "-d",
+                        "--program",
+                        program,
+                        "--nodes",
+                        "1",
+                        "--base-port",
+                        port,
+                        "--wait",
+                        wait)
+                .fails(8)
+                .err();
+    }
+
+    @Test
+    void eachMistakeOfARunningProgramIsSaid() throws Exception {
+        kvctl.up("--program", CLUMSY, "--nodes", "1");
+        assertThat(kvctl.run("put", "error", "1").fails(6).err()).contains("n1: error 13, out of cheese; it may still");
+        assertThat(kvctl.run("put", "a", "1", "--request-id", "1-2-3").fails(2).err())
+                .contains("--request-id doesn't apply");
+        assertThat(stage().nextCheck(7) + 1).isEqualTo(stage().nextCheck(7));
+        says("print", "Line 3 of n1's output is no message, as it is no JSON: 'got a request'.");
+        says("dest", "n1 sent 'gossip' to 'n9', but there is no such node");
+        says("reply", "in reply to 4711, but c1 has sent no request");
+        says("crash", "n1 ended with exit code 1. Its last words: KeyError: 'no handler'");
+        assertThat(kvctl.run("cluster", "logs", "n1").succeeds().out()).contains("Traceback", "ended with exit code 1");
+        assertThat(kvctl.run("get", "a").fails(4).err()).contains("Its last words: KeyError");
+
+        kvctl.run("start", "n1").succeeds();
+        says("flush", "If it has replied, its output is buffered");
+        assertThat(kvctl.run("status").succeeds().err()).contains("'got a request'", "'n9'", "4711", "KeyError");
+    }
+
+    @Test
+    void aCheckSaysThatTheProgramHasCrashedOrChanged() throws Exception {
+        Path copy = Files.copy(PROGRAMS.resolve("clumsy.py"), temp.resolve("copy.py"));
+        kvctl.up("--program", "python3 " + copy, "--nodes", "1");
+        Files.setLastModifiedTime(copy, FileTime.from(Instant.now().plusSeconds(10)));
+        Kvctl.Ran ran = kvctl.run(
+                "--keep-going",
+                "--timeout",
+                "3s",
+                "-e",
+                "check start --keys 1 --clients 1",
+                "-e",
+                "send n1 '{\"type\": \"x\", \"key\": \"crash\"}'",
+                "-e",
+                "start n1",
+                "-e",
+                "check stop");
+        assertThat(ran.out()).containsPattern("\nunknown\t.*n1 ended with exit code 1");
+        assertThat(ran.err()).contains("copy.py has changed since the nodes were started");
+    }
+
+    private void says(String mistake, String remark) throws Exception {
+        kvctl.run("put", mistake, "1", "--timeout", "3s");
+        await().atMost(PATIENCE)
+                .until(() ->
+                        stage().remarks(0).stream().anyMatch(each -> each.text().contains(remark)));
+    }
+
+    @Test
+    void linksObeyTheirFaultsAndTheRestIsRefusedByName() throws Exception {
+        kvctl.up("--program", RING, "--nodes", "2");
+        kvctl.run("wait", "healthy").succeeds();
+        assertThat(fates("cut n1>n2", 1)).containsExactly(Fate.CUT);
+        assertThat(fates("drop n1>n2 100%", 1)).containsExactly(Fate.DROPPED);
+        assertThat(fates("duplicate n1>n2 100%", 2)).containsExactly(Fate.ARRIVED, Fate.ARRIVED);
+        assertThat(fates("delay n1>n2 50ms", 2)).containsExactly(Fate.HELD, Fate.ARRIVED);
+        assertThat(fates("clog n1>n2", 1)).containsExactly(Fate.HELD);
+        assertThat(fates("kill n2", 1)).containsExactly(Fate.UNHEARD);
+
+        assertThat(kvctl.run("delete", "a").fails(2).err()).contains("lin-kv has no 'delete'");
+        assertThat(kvctl.run("disk", "n1", "full").fails(2).err()).contains("'disk' needs kvctl's own nodes");
+        assertThat(kvctl.run("--keep-going", "-e", "incr a", "-e", "watch a", "-e", "cas a 1 2 --ttl 1s")
+                        .fails(2)
+                        .err())
+                .contains("'incr' needs kvctl's own", "'watch' needs kvctl's own", "'--ttl' needs kvctl's own");
+        assertThat(kvctl.run("node", "add", "n3").fails(2).err()).contains("'node add' needs kvctl's own nodes");
+        assertThat(kvctl.run("check", "run", "--nemesis", "clock").fails(2).err())
+                .contains("'clock' needs");
+        assertThat(kvctl.run("checkpoint", "save", "a").fails(7).err()).contains("has no {data}");
+    }
+
+    /** Of one message from n1 to n2 under a fault, once so many lines of it are logged. */
+    private List<Fate> fates(String fault, int lines) throws Exception {
+        long before = passed().stream().mapToLong(LoggedMessage::number).max().orElse(0);
+        kvctl.run("-e", "heal", "-e", fault).succeeds();
+        kvctl.run("send", "n1", "{\"type\": \"begin\", \"messages\": 1, \"seconds\": 0}")
+                .succeeds();
+        return await().atMost(PATIENCE)
+                .until(
+                        () -> passed().stream()
+                                .filter(each -> each.number() > before)
+                                .map(LoggedMessage::fate)
+                                .toList(),
+                        fates -> fates.size() >= lines);
+    }
+
+    private List<LoggedMessage> passed() throws Exception {
+        List<LoggedMessage> all = new ArrayList<>();
+        new MessageFiles(stage().root()).forward(0, all::add);
+        all.removeIf(message -> !message.type().equals("pass"));
+        return all;
+    }
+
+    @Test
+    void signalsReachAllThatAScriptHasStartedAndNothingOutlivesTheStage() throws Exception {
+        kvctl.up("--program", STUBBORN, "--nodes", "2");
+        List<ProcessRef> first = processes("n1");
+        List<ProcessRef> second = processes("n2");
+        kvctl.run("pause", "all").succeeds();
+        awaitAll(first, ProcessRef.Life.PAUSED);
+        assertThat(kvctl.run("status").succeeds().out()).contains("n1\tsilent", "n2\tsilent");
+        kvctl.run("kill", "n1").succeeds();
+        awaitAll(first, ProcessRef.Life.GONE);
+
+        stage().process().orElseThrow().kill();
+        awaitAll(second, ProcessRef.Life.GONE);
+        kvctl.run("mend").succeeds();
+        List<ProcessRef> again = processes("n1");
+        again.add(stage().process().orElseThrow());
+        kvctl.run("cluster", "down").succeeds();
+        awaitAll(again, ProcessRef.Life.GONE);
+    }
+
+    @Test
+    void theProgramsEndWithTheCommandThatTheyAreTiedTo() throws Exception {
+        String port = Integer.toString(kvctl.basePort());
+        Kvctl.Running up = kvctl.start(
+                "cluster", "up", "--program", STUBBORN, "--nodes", "1", "--base-port", port, "--wait", "60s");
+        await().atMost(PATIENCE).until(() -> up.said().contains("Ctrl-C stops the nodes."));
+        List<ProcessRef> all = processes("n1");
+        all.add(stage().process().orElseThrow());
+        up.process().destroyForcibly();
+        awaitAll(all, ProcessRef.Life.GONE);
+    }
+
+    /** The script, and the two that it has started. */
+    private List<ProcessRef> processes(String node) {
+        ProcessRef script = kvctl.cluster("program").run(node).orElseThrow().process();
+        List<ProcessRef> all = new ArrayList<>(List.of(script));
+        ProcessHandle.of(script.pid())
+                .orElseThrow()
+                .children()
+                .forEach(child -> ProcessRef.of(child.pid()).ifPresent(all::add));
+        assertThat(all).hasSize(3);
+        return all;
+    }
+
+    private static void awaitAll(List<ProcessRef> processes, ProcessRef.Life life) {
+        await().atMost(PATIENCE).until(() -> processes.stream().allMatch(process -> process.life() == life));
+    }
+
+    @Test
+    @Tag("full")
+    @Tag("alone")
+    void tenThousandMessagesASecondPassInLessThanAMillisecondEach() throws Exception {
+        String port = Integer.toString(kvctl.basePort());
+        kvctl.run("cluster", "up", "-d", "--program", RING, "--nodes", "5", "--base-port", port)
+                .succeeds();
+        long[] figures = {};
+        for (int seconds : new int[] {2, 5}) { // The first round warms up.
+            kvctl.run("send", "n1", "{\"type\": \"begin\", \"messages\": 8, \"seconds\": " + seconds + "}")
+                    .succeeds();
+            kvctl.run("sleep", seconds + "s").succeeds(); // The time that is measured.
+            String told =
+                    kvctl.run("send", "n1", "{\"type\": \"tell\"}").succeeds().out();
+            Matcher found =
+                    Pattern.compile("\"count\": (\\d+), \"p50_us\": (\\d+)").matcher(told);
+            assertThat(found.find()).as(told).isTrue();
+            figures = new long[] {5 * Long.parseLong(found.group(1)) / seconds, Long.parseLong(found.group(2))};
+        }
+        System.out.printf("the stage: %d messages a second, %d us each at the median%n", figures[0], figures[1]);
+        assertThat(figures[0]).isGreaterThan(10_000);
+        assertThat(figures[1]).isLessThan(1_000);
+    }
+
+    private StageDir stage() {
+        return StageDir.of(kvctl.cluster("program"));
+    }
+}

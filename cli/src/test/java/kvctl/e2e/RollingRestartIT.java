@@ -1,0 +1,82 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import kvctl.client.KvClient;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** All nodes are restarted while clients write all the time. */
+@Timeout(value = 20, unit = TimeUnit.MINUTES)
+final class RollingRestartIT {
+    private static final int KEYS = 8;
+    private static final long PAUSE_MS = 20;
+
+    /** Far more than a busy machine needs to hand a group over; and less than it takes to miss a leader. */
+    private static final int PATIENCE_MS = 15_000;
+
+    @TempDir
+    Path temp;
+
+    private Kvctl kvctl;
+
+    /** Elections that nobody asked for take longer than a client waits: it would see an error. */
+    @BeforeEach
+    void up() throws Exception {
+        kvctl = new Kvctl(temp.resolve("home"));
+        Path file = Files.writeString(temp.resolve("patient.yaml"), """
+                cluster: patient
+                base_port: %d
+                nodes: { n1: , n2: , n3: }
+                groups: { g1: [n1, n2, n3], g2: [n1, n2, n3] }
+                node: { election: 20s }
+                """.formatted(kvctl.basePort()));
+        kvctl.up("-f", file.toString());
+    }
+
+    @AfterEach
+    void leaveNothing() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    @Test
+    void whoWritesAllTheTimeSeesNoErrorAndNoElectionTimeout() throws Exception {
+        List<String> before = pids();
+        try (KvClient client = KvClient.builder()
+                .endpoints(List.of("127.0.0.1:" + kvctl.basePort()))
+                .requestTimeoutMs(PATIENCE_MS)
+                .build()) {
+            List<Appender> writers = IntStream.range(0, KEYS)
+                    .mapToObj(i -> Appender.start(client, "log" + i, PAUSE_MS))
+                    .toList();
+            kvctl.run("cluster", "restart", "--rolling").succeeds();
+            writers.forEach(Appender::stopAndVerify);
+        }
+        assertThat(pids()).hasSize(3).doesNotContainAnyElementsOf(before);
+        await().atMost(Duration.ofMinutes(1))
+                .untilAsserted(() -> assertThat(kvctl.run("status", "-o", "json")
+                                .succeeds()
+                                .out()
+                                .split("\"version\":\"0."))
+                        .hasSize(4));
+    }
+
+    private List<String> pids() throws Exception {
+        return kvctl.run("cluster", "status", "--no-header")
+                .succeeds()
+                .out()
+                .lines()
+                .map(line -> line.split("\t")[3])
+                .toList();
+    }
+}

@@ -1,0 +1,315 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import kvctl.cli.Shipped;
+import kvctl.client.Credentials;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.protocol.Build;
+import kvctl.protocol.Tls;
+import kvctl.text.Tokens;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Types each line of the page "Running it" into a shell, beginning with the release of commit {@value #OLD_COMMIT}, while clients
+ * write. That release is built from the repository's history, unless {@code -Dkvctl.old=FILE} names its command.
+ */
+@Tag("full")
+@Timeout(value = 60, unit = TimeUnit.MINUTES)
+final class RunningItIT {
+    static final String PAGE = "cli/running.md";
+
+    private static final String OLD_COMMIT = "28bc628d";
+    private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
+    private static final List<String> NODES = List.of("n1", "n2", "n3");
+    private static final long PAUSE_MS = 50;
+
+    @TempDir
+    Path home;
+
+    private Kvctl kvctl;
+    private TypedShell shell;
+    private Path certs;
+    private Deque<Manual.Block> blocks;
+    private int loads;
+
+    /** What the clients were told is written. */
+    private final Map<String, String> written = new TreeMap<>();
+
+    @BeforeEach
+    void installTheOldRelease() throws Exception {
+        kvctl = new Kvctl(home.resolve(".local/state/kvctl"));
+        certs = home.resolve("certs");
+        Path bin = Files.createDirectories(home.resolve(".local/bin"));
+        Files.copy(oldRelease(), bin.resolve("kvctl"), StandardCopyOption.COPY_ATTRIBUTES);
+        Files.copy(Shipped.COMMAND, home.resolve("kvctl.new"));
+        Manual page = Manual.all(ROOT).stream()
+                .filter(each -> each.file().equals(PAGE))
+                .findFirst()
+                .orElseThrow();
+        blocks = new ArrayDeque<>(page.blocks());
+        for (Manual.Sample sample : page.samples()) {
+            Files.writeString(home.resolve(sample.name()), sample.text().replace("7101", "" + kvctl.basePort()));
+        }
+        shell = new TypedShell(
+                "bash",
+                home,
+                Map.of(
+                        "HOME",
+                        home.toString(),
+                        "XDG_STATE_HOME",
+                        home.resolve(".local/state").toString(),
+                        "XDG_CACHE_HOME",
+                        home.resolve(".cache").toString(),
+                        "PATH",
+                        bin + ":" + System.getenv("PATH"),
+                        "KVCTL_TIMEOUT",
+                        "60s",
+                        "KVCTL_NO_PAGER",
+                        "1"));
+    }
+
+    private static Path oldRelease() throws Exception {
+        if (System.getProperty("kvctl.old") != null) {
+            return Path.of(System.getProperty("kvctl.old"));
+        }
+        Path folder = Files.createDirectories(Shipped.COMMAND.resolveSibling("release-" + OLD_COMMIT));
+        Path command = folder.resolve("cli/target/kvctl");
+        if (!Files.exists(command)) {
+            String archive = "git -C \"$0\" archive -o \"$PWD/sources.tar\" " + OLD_COMMIT;
+            assumeTrue(sh(folder, archive) == 0, "the sources have no history with " + OLD_COMMIT);
+            assertThat(sh(folder, "tar -xf sources.tar && mvn -B -q -DskipTests package"))
+                    .as("see %s/log", folder)
+                    .isZero();
+        }
+        return command;
+    }
+
+    private static int sh(Path folder, String line) throws Exception {
+        return new ProcessBuilder("sh", "-c", line, ROOT.toString())
+                .directory(folder.toFile())
+                .redirectErrorStream(true)
+                .redirectOutput(folder.resolve("log").toFile())
+                .start()
+                .waitFor();
+    }
+
+    @AfterEach
+    void leaveNothing() throws Exception {
+        try {
+            if (shell != null) {
+                shell.close();
+            }
+        } finally {
+            kvctl.cleanUp();
+        }
+    }
+
+    @Test
+    void everyLineRunsAndNoRequestIsRefused() throws Exception {
+        type("cluster up");
+        upgrade();
+        backUp();
+        Manual.Block renewal = lookAtTheCertificates();
+        changeSecrets("--new-tokens");
+        changeSecrets("--new-authority");
+        renew(renewal);
+        for (String node : NODES) {
+            assertThat(Files.readAllLines(team().logDir(node).resolve("node.log")))
+                    .anyMatch(line -> line.contains("the certificate is valid until"));
+        }
+        loseOneDisk();
+        loseMostDisks();
+        assertThat(blocks).as("blocks that were not typed").isEmpty();
+    }
+
+    private void upgrade() throws Exception {
+        assertThat(shell.paste("kvctl version")).doesNotContain("commit");
+        Manual.Block upgrade = blocks.element();
+        underLoad("install kvctl.new");
+        assertThat(builds()).containsOnly(newBuild());
+        assertThat(team().dataDir("n1").resolve("build")).hasContent(newBuild());
+        underLoad("install kvctl.old");
+        assertThat(builds()).containsOnly(Build.named(newBuild()).number());
+        blocks.addFirst(upgrade);
+        underLoad("install kvctl.new");
+    }
+
+    private String newBuild() throws Exception {
+        String said = kvctl.run("version").succeeds().out().strip();
+        return said.replaceFirst("kvctl (\\S+) \\(.*\\)", "$1").replace(", commit ", "+");
+    }
+
+    private List<String> builds() throws IOException {
+        try (KvClient client = client(handedOut())) {
+            return IntStream.rangeClosed(1, NODES.size())
+                    .mapToObj(id -> client.await(client.versionAsync(id, 60_000)))
+                    .toList();
+        }
+    }
+
+    /** The line of the crontab runs as cron runs it: with hardly an environment, and without the backslash before a percent sign. */
+    private void backUp() throws Exception {
+        underLoad("mkdir");
+        List<String> page = Files.readAllLines(ROOT.resolve(PAGE));
+        String command = page.get(page.indexOf("```crontab") + 1).split(" ", 6)[5];
+        assertThat(command.replace("\\%", "")).doesNotContain("%");
+        String path = "PATH=/usr/bin:/bin:" + Path.of(System.getProperty("java.home"), "bin");
+        assertThat(shell.paste("env -i HOME=\"$HOME\" " + path + " KVCTL_TIMEOUT=60s sh -c '"
+                        + command.replace("\\%", "%") + "' 2>&1 | cat"))
+                .as("cron mails whatever is printed")
+                .isBlank();
+        try (Stream<Path> files = Files.list(home.resolve("backups"))) {
+            assertThat(files).hasSize(2);
+        }
+    }
+
+    /** @return the block that renews them, which has to wait for a new authority */
+    private Manual.Block lookAtTheCertificates() throws Exception {
+        Tls.Ends before = Tls.ends(certs, "n1");
+        assertThat(type("kvctl status")).contains("valid until " + Tls.Ends.day(before.certificateMs()));
+        // The old release gave the authority one year, too.
+        assertThat(shell.paste(blocks.element().lines().get(0))).contains("=failed= 7", "--new-authority add");
+        return blocks.remove();
+    }
+
+    private void renew(Manual.Block renewal) throws Exception {
+        Tls.Ends before = Tls.ends(certs, "n1");
+        blocks.addFirst(renewal);
+        underLoad("--days 365");
+        assertThat(Tls.ends(certs, "n1").certificateMs()).isGreaterThan(before.certificateMs());
+    }
+
+    private void changeSecrets(String option) throws Exception {
+        Credentials old = handedOut();
+        for (String step : List.of("add", "switch", "drop")) {
+            underLoad(option + " " + step);
+        }
+        assertThatThrownBy(() -> {
+                    try (KvClient client = client(old)) {
+                        client.get("k");
+                    }
+                })
+                .isInstanceOfSatisfying(
+                        KvException.class, e -> assertThat(e.code()).isEqualTo(KvException.Code.FORBIDDEN));
+    }
+
+    private void loseOneDisk() throws Exception {
+        lose("n2");
+        whileClientsWrite("node replace");
+    }
+
+    private void loseMostDisks() throws Exception {
+        kvctl.awaitApplied("team", "n1");
+        lose("n2");
+        lose("n3");
+        type("--from n1");
+        type("kvctl restore");
+        try (KvClient client = client(handedOut())) {
+            written.forEach((key, value) -> assertThat(client.get(key)).as(key).isEqualTo(value));
+        }
+    }
+
+    private void lose(String node) throws Exception {
+        kvctl.run("kill", node).succeeds();
+        ClusterDir.deleteTree(team().dataDir(node));
+    }
+
+    private ClusterDir team() {
+        return kvctl.cluster("team");
+    }
+
+    /** Types the next block. @param words that it must have, so that the page and this test stay in step */
+    private String type(String words) {
+        Manual.Block block = blocks.remove();
+        String lines = String.join("\n", block.lines());
+        assertThat(lines).as(block.place()).contains(words);
+        // A machine that has much to do starts nodes late.
+        String said = shell.paste(lines.replaceAll("cluster (up|restart)", "$0 --wait 120s"));
+        assertThat(said).as("%s:%n%s", block.place(), lines).doesNotContain("=failed=");
+        return said;
+    }
+
+    /** A client would get over a refusal by asking another node, so the nodes' logs must show none either. */
+    private void underLoad(String words) throws Exception {
+        List<String> before = refusals();
+        whileClientsWrite(words);
+        assertThat(refusals()).as(words).isEqualTo(before);
+    }
+
+    private List<String> refusals() throws IOException {
+        List<String> lines = new ArrayList<>();
+        for (String node : NODES) {
+            Files.readAllLines(team().logDir(node).resolve("node.log")).stream()
+                    .filter(line -> line.contains("refused: ") && line.matches(".*(token|certificate).*"))
+                    .forEach(lines::add);
+        }
+        return lines;
+    }
+
+    /** The clients have the files from before the block, and get no others while it runs. */
+    private void whileClientsWrite(String words) throws Exception {
+        try (KvClient client = client(handedOut())) {
+            List<Appender> writers = IntStream.range(0, 2)
+                    .mapToObj(i -> Appender.start(client, "load" + loads + "-" + i, PAUSE_MS))
+                    .toList();
+            awaitWrites(writers);
+            type(words);
+            awaitWrites(writers);
+            for (Appender writer : writers) {
+                writer.stopAndVerify();
+                written.put(writer.key(), client.get(writer.key()));
+            }
+        }
+    }
+
+    private static void awaitWrites(List<Appender> writers) {
+        for (Appender writer : writers) {
+            int before = writer.acknowledged();
+            await().atMost(Duration.ofMinutes(2)).until(() -> writer.acknowledged() > before || writer.failed());
+        }
+    }
+
+    /** A copy of what a client needs, as it is now. */
+    private Credentials handedOut() throws IOException {
+        Path copy = Files.createDirectory(home.resolve("client-" + ++loads));
+        for (String name : List.of("ca.pem", "client.pem", "client-key.pem")) {
+            Files.copy(certs.resolve(name), copy.resolve(name));
+        }
+        return new Credentials(Tokens.first(Files.readString(certs.resolve("data.token"))), copy);
+    }
+
+    private KvClient client(Credentials credentials) {
+        return KvClient.builder()
+                .endpoints(IntStream.range(0, NODES.size())
+                        .mapToObj(i -> "127.0.0.1:" + (kvctl.basePort() + i))
+                        .toList())
+                .credentials(credentials)
+                .requestTimeoutMs(60_000)
+                .build();
+    }
+}

@@ -1,0 +1,130 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.process.Fleet;
+import kvctl.protocol.Tls;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Who started a cluster needs no thought of its secrets; others get as far as they are let. */
+final class SecurityIT {
+    @TempDir
+    Path temp;
+
+    private Kvctl kvctl;
+    private Kvctl other;
+    private String address;
+
+    @BeforeEach
+    void takeHomes() throws IOException {
+        kvctl = new Kvctl(temp.resolve("home"));
+        other = new Kvctl(temp.resolve("home of another"));
+        address = "127.0.0.1:" + kvctl.basePort();
+    }
+
+    @AfterEach
+    void leaveNothing() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    @Test
+    void whoHasNoTokenReadsAndWritesAndBreaksNothing() throws Exception {
+        Kvctl shared = SharedCluster.take();
+        String address = "127.0.0.1:" + shared.basePort();
+        Path file = shared.cluster("demo").tokensDir().resolve("admin.token");
+        String token = Files.readString(file).strip();
+        other.run("-c", address, "-e", "put k v", "-e", "expect get k v", "-e", "faults", "-e", "expect-error 9 heal")
+                .succeeds();
+        for (String line : List.of("isolate n1", "migrate pause", "leave g1")) {
+            assertThat(other.run("-c", address, "-e", line).fails(9).err())
+                    .contains("Only the administrator's token allows this on n", "hint: ", "--token-file FILE");
+        }
+        Path guess = Files.writeString(temp.resolve("guess"), "a guess");
+        assertThat(other.run("-c", address, "--token-file", guess.toString(), "get", "k")
+                        .fails(9)
+                        .err())
+                .contains("n1 does not know this token");
+        other.run("-c", address, "--token-file", file.toString(), "migrate", "pause")
+                .succeeds();
+        shared.run("-c", address, "-e", "migrate resume", "-e", "isolate n1 --for 1s")
+                .succeeds();
+        assertThatNobodySees(token, shared.cluster("demo"));
+        SharedCluster.giveBack();
+    }
+
+    private static void assertThatNobodySees(String token, ClusterDir demo) throws IOException {
+        for (String node : List.of("n1", "n2", "n3")) {
+            Path process = Path.of("/proc", Long.toString(new Fleet(demo).pid(node)));
+            assertThat(Files.readString(process.resolve("cmdline")))
+                    .contains("--tokens")
+                    .doesNotContain(token);
+            assertThat(Files.readString(process.resolve("environ"))).doesNotContain(token);
+            try (Stream<Path> logs = Files.list(demo.logDir(node))) {
+                assertThat(logs).allSatisfy(log -> assertThat(log).content().doesNotContain(token));
+            }
+        }
+    }
+
+    @Test
+    void certificatesAreMadeAndUsedByEveryCommand() throws Exception {
+        Path topology = temp.resolve("safe.yaml");
+        String nodes = "cluster: demo\nbase_port: " + kvctl.basePort()
+                + "\nnodes: {n1: {}, n2: {}, n3: {}}\ngroups: {g1: [n1, n2, n3]}\nnode: {faults: true}\n";
+        Files.writeString(topology, nodes);
+        Kvctl.Ran made =
+                kvctl.run("cluster", "certs", "-f", topology.toString()).succeeds();
+        assertThat(made.out()).contains("ca\t", "n3\t", "client\t", "admin.token\t", "data.token\t");
+        assertThat(made.err()).contains("tls: certs", "tokens: certs");
+        Files.writeString(topology, nodes + "tls: certs\ntokens: certs\n");
+        kvctl.up(
+                "-f",
+                topology.toString(),
+                "--jvm-arg=-XX:TieredStopAtLevel=1"); // Nodes with TLS would have both compilers.
+        kvctl.run("put", "k", "v").succeeds();
+        String end = Tls.Ends.day(Tls.ends(temp.resolve("certs"), "n1").certificateMs());
+        await().atMost(Duration.ofMinutes(1))
+                .untilAsserted(() -> assertThat(kvctl.run("status").err()).contains("valid until " + end));
+        kvctl.run("-e", "expect get k v", "-e", "isolate n1 --for 1s", "-e", "restart n2", "-e", "wait healthy")
+                .succeeds();
+
+        assertThat(other.run("-c", address, "get", "k").fails(9).err())
+                .contains("n1 accepts only connections with TLS");
+        String certs = temp.resolve("certs").toString();
+        String data = certs + "/data.token";
+        String isolate = "expect-error 9 isolate n1";
+        other.run("-c", address, "--tls", certs, "--token-file", data, "-e", "expect get k v", "-e", isolate)
+                .succeeds();
+    }
+
+    @Test
+    void aPortThatOthersReachIsRefusedUnlessTheUserInsists() throws Exception {
+        Path topology = temp.resolve("open.yaml");
+        Files.writeString(
+                topology,
+                "cluster: demo\nnodes: {n1: {host: 0.0.0.0, port: " + kvctl.basePort() + "}}\ngroups: {g1: [n1]}\n");
+        String refusal =
+                "n1 would be open to other machines on 0.0.0.0:" + kvctl.basePort() + ", without TLS and two tokens";
+        assertThat(kvctl.run("cluster", "up", "-d", "-f", topology.toString())
+                        .fails(8)
+                        .err())
+                .startsWith(refusal);
+        String data = temp.resolve("data").toString();
+        Kvctl.Ran alone =
+                kvctl.runAlone("node", "run", "--topology", topology.toString(), "--node", "n1", "--data", data);
+        assertThat(alone.fails(8).err()).startsWith(refusal).hasLineCount(1);
+        kvctl.up("-f", topology.toString(), "--insecure");
+        kvctl.run("restart", "n1").succeeds();
+        kvctl.run("put", "k", "v").succeeds();
+    }
+}

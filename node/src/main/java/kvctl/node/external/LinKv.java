@@ -1,0 +1,107 @@
+package kvctl.node.external;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.nio.charset.StandardCharsets;
+import java.util.regex.Pattern;
+import kvctl.node.external.Conduct.Answers;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.Response.Code;
+import kvctl.text.Bytes;
+
+/**
+ * kvctl's requests as those of Maelstrom's workload {@code lin-kv}, and its replies as kvctl's answers. Keys and values that are
+ * whole numbers become JSON numbers, as programs with types expect them; all others become strings.
+ */
+final class LinKv {
+    static final int NOT_SUPPORTED = 10;
+    static final int MALFORMED = 12;
+    static final int NO_SUCH_KEY = 20;
+    static final int PRECONDITION_FAILED = 22;
+
+    private static final int NO_SUCH_NODE = 1;
+    private static final int UNAVAILABLE = 11;
+    private static final int ABORT = 14;
+    private static final int KEY_EXISTS = 21;
+    private static final int CONFLICT = 30;
+
+    /** JavaScript has no more digits. */
+    private static final Pattern NUMBER = Pattern.compile("0|-?[1-9][0-9]{0,14}");
+
+    private LinKv() {}
+
+    /** @throws Packet.Malformed with a sentence, if the protocol has no such request */
+    static ObjectNode body(Request request) throws Packet.Malformed {
+        if (request instanceof Request.Get get) {
+            return Packet.body("read").set("key", json(get.key()));
+        } else if (request instanceof Request.Put put) {
+            return Packet.body("write").<ObjectNode>set("key", json(put.key())).set("value", json(put.value()));
+        } else if (request instanceof Request.CasValue cas) {
+            return Packet.body("cas")
+                    .<ObjectNode>set("key", json(cas.key()))
+                    .<ObjectNode>set("from", json(cas.expected()))
+                    .set("to", json(cas.value()));
+        } else if (request instanceof Request.Send send) {
+            try {
+                return Packet.typed(new String(send.body(), StandardCharsets.UTF_8));
+            } catch (Packet.Malformed e) {
+                throw new Packet.Malformed("That is no body of a message: " + e.getMessage() + ".", e);
+            }
+        }
+        String what =
+                request instanceof Request.Cas ? "versions" : "'" + request.op().word() + "'";
+        throw new Packet.Malformed("Maelstrom's lin-kv has no " + what + ": only get, put, and cas by value.", null);
+    }
+
+    private static JsonNode json(byte[] bytes) throws Packet.Malformed {
+        String text = Bytes.utf8OrNull(bytes);
+        if (text == null) {
+            throw new Packet.Malformed("Keys and values of a program must be UTF-8 text, as JSON is.", null);
+        }
+        return NUMBER.matcher(text).matches()
+                ? JsonNodeFactory.instance.numberNode(Long.parseLong(text))
+                : JsonNodeFactory.instance.textNode(text);
+    }
+
+    /** Null if that is no reply to such a request. @param asked type of the request's body */
+    static Response response(Request request, String asked, Packet reply, JsonNode body) {
+        if (request instanceof Request.Send) {
+            return value(reply.body());
+        } else if (reply.type().equals("error")) {
+            return error(request, body);
+        } else if (!reply.type().equals(asked + "_ok")) {
+            return null;
+        } else if (!(request instanceof Request.Get)) {
+            return Answers.written(0);
+        }
+        JsonNode value = body.get("value");
+        if (value == null) {
+            return null;
+        }
+        return value.isNull() ? Answers.NOT_FOUND : value(value.isTextual() ? value.asText() : value.toString());
+    }
+
+    private static Response value(String text) {
+        return Answers.value(text.getBytes(StandardCharsets.UTF_8));
+    }
+
+    private static Response error(Request request, JsonNode body) {
+        int code = body.path("code").isInt() ? body.get("code").asInt() : -1;
+        if (code == NO_SUCH_KEY && request instanceof Request.Get) {
+            return Answers.NOT_FOUND;
+        } else if (request instanceof Request.CasValue && (code == NO_SUCH_KEY || code == PRECONDITION_FAILED)) {
+            return Answers.unchanged(code == PRECONDITION_FAILED);
+        }
+        String said = body.path("text").asText();
+        String text = (code < 0 ? "an error without a code" : "error " + code) + (said.isEmpty() ? "" : ", " + said);
+        Code refusal = switch (code) {
+            case UNAVAILABLE -> Code.NOT_LEADER;
+            case NO_SUCH_NODE, ABORT, CONFLICT -> Code.BUSY;
+            case NOT_SUPPORTED, MALFORMED, NO_SUCH_KEY, KEY_EXISTS, PRECONDITION_FAILED -> Code.BAD_REQUEST;
+            default -> Code.LOST_LEADERSHIP; // It may have happened.
+        };
+        return Answers.refused(refusal, text);
+    }
+}

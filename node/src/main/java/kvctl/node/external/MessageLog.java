@@ -1,0 +1,102 @@
+package kvctl.node.external;
+
+import java.io.BufferedWriter;
+import java.io.IOException;
+import java.io.OutputStreamWriter;
+import java.io.Writer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * The latest messages of a cluster of programs, a {@link LoggedMessage} a line, in files that other commands read. File
+ * {@code messages-N.tsv} is written while the numbers are in the Nth block of {@value #BLOCK}, and the last two files are kept. Each
+ * start of a stage begins a block. For the stage's thread.
+ */
+public final class MessageLog {
+    public static final int BLOCK = 200_000;
+
+    private final Path folder;
+    private long block;
+    private long lastNumber;
+    private Writer out = Writer.nullWriter();
+    private IOException failure;
+
+    MessageLog(Path folder) throws IOException {
+        this.folder = folder;
+        List<Path> files = files(folder);
+        begin(files.isEmpty() ? 0 : block(files.get(files.size() - 1)) + 1);
+        lastNumber = block * BLOCK;
+    }
+
+    /** The files of a stage's folder, the oldest first. */
+    public static List<Path> files(Path folder) throws IOException {
+        try (Stream<Path> all = Files.list(folder)) {
+            return all.filter(file -> file.getFileName().toString().matches("messages-[0-9]{1,12}\\.tsv"))
+                    .sorted(Comparator.comparingLong(MessageLog::block))
+                    .toList();
+        } catch (NoSuchFileException e) {
+            return List.of();
+        }
+    }
+
+    /** The N of one of the {@link #files}. */
+    public static long block(Path file) {
+        return Long.parseLong(file.getFileName().toString().replaceAll("[^0-9]", ""));
+    }
+
+    static long nowUs() {
+        Instant now = Instant.now();
+        return now.getEpochSecond() * 1_000_000 + now.getNano() / 1000;
+    }
+
+    long lastNumber() {
+        return lastNumber;
+    }
+
+    /** A number that no message of this cluster has had. */
+    long nextNumber() {
+        return ++lastNumber;
+    }
+
+    void add(long number, long sentUs, String from, Packet packet, LoggedMessage.Fate fate) {
+        try {
+            if (lastNumber / BLOCK > block) {
+                begin(lastNumber / BLOCK);
+            }
+            out.write(
+                    new LoggedMessage(number, sentUs, nowUs(), from, packet.dest(), packet.type(), fate, packet.body())
+                            .line());
+        } catch (IOException e) {
+            failure = e;
+        }
+    }
+
+    private void begin(long next) throws IOException {
+        block = next;
+        Writer before = out;
+        out = Writer.nullWriter();
+        before.close();
+        List<Path> files = files(folder);
+        for (Path file : files.subList(0, Math.max(0, files.size() - 1))) {
+            Files.delete(file);
+        }
+        Path file = folder.resolve("messages-" + block + ".tsv");
+        out = new BufferedWriter(new OutputStreamWriter(Files.newOutputStream(file), StandardCharsets.UTF_8), 1 << 16);
+    }
+
+    /** @throws IOException if something was not logged since the last time; messages pass all the same */
+    void flush() throws IOException {
+        IOException before = failure;
+        failure = null;
+        out.flush();
+        if (before != null) {
+            throw before;
+        }
+    }
+}

@@ -1,0 +1,105 @@
+package kvctl.node.external;
+
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import kvctl.node.external.LoggedMessage.Fate;
+import kvctl.node.fault.Held;
+import kvctl.node.fault.LinkRules;
+import kvctl.node.loop.RealClock;
+
+/** The links from one program to the others, which obey its faults as those of kvctl's own nodes do. For the stage's thread. */
+final class Network {
+    private final Actor sender;
+    private final MessageLog log;
+    private final ScheduledExecutorService loop;
+    private final Function<Flight, Fate> arrival;
+    private final Map<Integer, Link> links = new HashMap<>();
+
+    /** A message on its way. */
+    static final class Flight {
+        final long number;
+        final int fromId;
+        final Packet packet;
+        private final long sentUs = MessageLog.nowUs();
+        private boolean hasEnded;
+
+        Flight(long number, int fromId, Packet packet) {
+            this.number = number;
+            this.fromId = fromId;
+            this.packet = packet;
+        }
+    }
+
+    private final class Link {
+        private final int toId;
+        private final Held<Flight> held = new Held<>(sender.faults());
+        private long wokenForMs;
+
+        Link(int toId) {
+            this.toId = toId;
+        }
+
+        void pump() {
+            LinkRules rules = sender.faults().messagesTo(toId);
+            if (rules != null && rules.cut()) {
+                loseAll(Fate.CUT);
+                return;
+            }
+            long nowMs = RealClock.nowMs();
+            held.release(rules, nowMs, flight -> end(flight, arrival.apply(flight)));
+            long dueMs = held.nextDueMs(rules);
+            if (dueMs != Long.MAX_VALUE && dueMs != wokenForMs) {
+                wokenForMs = dueMs;
+                loop.schedule(this::pump, Math.max(1, dueMs - nowMs), TimeUnit.MILLISECONDS);
+            }
+        }
+
+        void loseAll(Fate fate) {
+            held.release(null, 0, flight -> end(flight, fate));
+        }
+    }
+
+    /** @param arrival hands a message to its receiver, and says what came of that */
+    Network(Actor sender, MessageLog log, ScheduledExecutorService loop, Function<Flight, Fate> arrival) {
+        this.sender = sender;
+        this.log = log;
+        this.loop = loop;
+        this.arrival = arrival;
+    }
+
+    void send(int toId, Packet packet) {
+        Flight flight = new Flight(log.nextNumber(), sender.id(), packet);
+        LinkRules rules = sender.faults().messagesTo(toId);
+        if (rules == null) {
+            end(flight, arrival.apply(flight));
+            return;
+        }
+        Link link = links.computeIfAbsent(toId, Link::new);
+        int before = link.held.size();
+        link.held.take(rules, flight, packet.body().length(), RealClock.nowMs());
+        if (link.held.size() == before) {
+            end(flight, rules.cut() ? Fate.CUT : Fate.DROPPED);
+        }
+        link.pump();
+        if (!flight.hasEnded) {
+            log.add(flight.number, flight.sentUs, sender.name(), packet, Fate.HELD);
+        }
+    }
+
+    private void end(Flight flight, Fate fate) {
+        flight.hasEnded = true;
+        log.add(flight.number, flight.sentUs, sender.name(), flight.packet, fate);
+    }
+
+    void obey() {
+        links.values().forEach(Link::pump);
+    }
+
+    /** Messages that a node's faults hold back end with the node. */
+    void close() {
+        links.values().forEach(link -> link.loseAll(Fate.DROPPED));
+    }
+}

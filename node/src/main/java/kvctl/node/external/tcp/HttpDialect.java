@@ -1,0 +1,106 @@
+package kvctl.node.external.tcp;
+
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelPipeline;
+import io.netty.handler.codec.http.DefaultFullHttpRequest;
+import io.netty.handler.codec.http.FullHttpRequest;
+import io.netty.handler.codec.http.FullHttpResponse;
+import io.netty.handler.codec.http.HttpClientCodec;
+import io.netty.handler.codec.http.HttpMethod;
+import io.netty.handler.codec.http.HttpObjectAggregator;
+import io.netty.handler.codec.http.HttpVersion;
+import java.net.InetSocketAddress;
+import java.util.HexFormat;
+import kvctl.node.external.Conduct.Answers;
+import kvctl.node.topology.HttpPaths;
+import kvctl.protocol.Limits;
+import kvctl.protocol.Op;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.Response.Code;
+
+/** HTTP/1.1, with the requests that the topology names. */
+record HttpDialect(HttpPaths paths) implements Dialect {
+    private static final int NO_SUCH_KEY = 404;
+    private static final int UNAVAILABLE = 503;
+    private static final HexFormat HEX = HexFormat.of().withUpperCase();
+
+    @Override
+    public String name() {
+        return "HTTP";
+    }
+
+    @Override
+    public boolean has(Op op) {
+        return op == Op.GET || op == Op.PUT || op == Op.DELETE;
+    }
+
+    /** A simple server serves one connection at a time, and one that closes an idle connection would leave a write unknown. */
+    @Override
+    public boolean keepsConnections() {
+        return false;
+    }
+
+    @Override
+    public void equip(ChannelPipeline pipeline) {
+        pipeline.addLast(new HttpClientCodec(), new HttpObjectAggregator(Limits.VALUE_MAX_BYTES));
+    }
+
+    private String form(Request request) {
+        return request instanceof Request.Get ? paths.get() : request.op() == Op.PUT ? paths.put() : paths.delete();
+    }
+
+    @Override
+    public Object message(Request request, InetSocketAddress program) {
+        String[] form = form(request).split(" ", 2);
+        byte[] key = request instanceof Request.Write write ? write.key() : ((Request.Get) request).key();
+        byte[] value = request instanceof Request.Put put ? put.value() : new byte[0];
+        boolean isInPath = form[1].contains(HttpPaths.VALUE);
+        String path = form[1].replace(HttpPaths.KEY, encoded(key));
+        FullHttpRequest message = new DefaultFullHttpRequest(
+                HttpVersion.HTTP_1_1,
+                HttpMethod.valueOf(form[0]),
+                isInPath ? path.replace(HttpPaths.VALUE, encoded(value)) : path,
+                isInPath ? Unpooled.EMPTY_BUFFER : Unpooled.wrappedBuffer(value));
+        message.headers()
+                .set("Host", ProgramPorts.HOST + ":" + program.getPort())
+                .set("Connection", "close")
+                .setInt("Content-Length", message.content().readableBytes());
+        return message;
+    }
+
+    /** Of bytes, since keys need not be text; right for a path and for a query. */
+    private static String encoded(byte[] bytes) {
+        StringBuilder text = new StringBuilder();
+        for (byte each : bytes) {
+            if (each > 0 && (Character.isLetterOrDigit(each) || "-._~".indexOf(each) >= 0)) {
+                text.append((char) each);
+            } else {
+                text.append('%').append(HEX.toHexDigits(each));
+            }
+        }
+        return text.toString();
+    }
+
+    @Override
+    public Response response(Request request, Object reply) {
+        if (!(reply instanceof FullHttpResponse http) || http.decoderResult().isFailure()) {
+            return null;
+        }
+        int status = http.status().code();
+        if (status == NO_SUCH_KEY && request.op() != Op.PUT) {
+            return request.op() == Op.GET ? Answers.NOT_FOUND : Answers.unchanged(false);
+        }
+        String said = http.status() + " for " + form(request);
+        return switch (http.status().codeClass()) {
+            case SUCCESS ->
+                request instanceof Request.Write write
+                        ? Answers.written(write.value().length)
+                        : Answers.value(ByteBufUtil.getBytes(http.content()));
+            case REDIRECTION -> Answers.refused(Code.NOT_LEADER, said);
+            case CLIENT_ERROR -> Answers.refused(Code.BAD_REQUEST, said);
+            default -> Answers.refused(status == UNAVAILABLE ? Code.NOT_LEADER : Code.LOST_LEADERSHIP, said);
+        };
+    }
+}

@@ -1,0 +1,180 @@
+package kvctl.node.migration;
+
+import java.util.Set;
+import java.util.function.Supplier;
+import kvctl.node.control.Note;
+import kvctl.node.control.Notes;
+import kvctl.node.controller.Controller;
+import kvctl.node.controller.Replicas;
+import kvctl.node.controller.Roster;
+import kvctl.node.migration.Steps.Step;
+import kvctl.protocol.Hello;
+import kvctl.protocol.ShardMap;
+import kvctl.raft.Members;
+import kvctl.raft.RaftStatus;
+import kvctl.raft.Risk;
+import kvctl.raft.Turn;
+import kvctl.raft.Waiter;
+
+/**
+ * Brings the members of the groups that this node leads to where the roster wants them, one step at a time ({@link
+ * Members#stepTowards}). What is to be done follows from the roster and from the group's own log alone, so any other leader
+ * can go on at any time. The controller is told when it is done ({@link Note.Placed}): only then replicas that are no
+ * members any more are deleted.
+ *
+ * <p>One thread uses it: the node's loop. No clocks, no dice.
+ */
+public final class Membership {
+    private static final long LOOK_MS = 50;
+
+    private static final Waiter NOBODY = new Waiter() {
+        @Override
+        public void done(long index, Object reply) {}
+
+        @Override
+        public void failed(Failure why) {
+            // Whoever leads then looks at the members anew.
+        }
+    };
+
+    private final int nodeId;
+    private final Turn turn;
+    private final Migrator.Hosted here;
+    private final Supplier<ShardMap> map;
+    private final Supplier<Roster> roster;
+    private final Notes notes;
+    private final Steps steps;
+    private long nextMs;
+
+    /**
+     * @param here replicas of this node
+     * @param map the newest known, without leaders
+     */
+    public Membership(
+            Turn turn, int nodeId, Migrator.Hosted here, Supplier<ShardMap> map, Supplier<Roster> roster, Notes notes) {
+        this.nodeId = nodeId;
+        this.turn = turn;
+        this.here = here;
+        this.map = map;
+        this.roster = roster;
+        this.notes = notes;
+        this.steps = new Steps(turn, Pace.DEFAULT);
+    }
+
+    /** When to call {@link #tick} next. */
+    public long nextDeadlineMs() {
+        return nextMs;
+    }
+
+    /** Does what is to be done; to be called after every turn, cheap if there is nothing. */
+    public void tick(long nowMs) {
+        if (roster.get().replicas().isEmpty()) {
+            nextMs = Long.MAX_VALUE;
+            return;
+        }
+        if (nowMs < nextMs && nextMs != Long.MAX_VALUE) {
+            return;
+        }
+        nextMs = Long.MAX_VALUE;
+        steps.at(nowMs);
+        steps.begin();
+        roster.get().replicas().forEach((groupId, replicas) -> {
+            if (!replicas.isDone() && turn.leaderId(groupId) == nodeId) {
+                nextMs = nowMs + LOOK_MS;
+                step(groupId, replicas, nowMs);
+            }
+        });
+    }
+
+    private void step(int groupId, Replicas replicas, long nowMs) {
+        RaftStatus status = turn.status(groupId);
+        Members now = status.members();
+        if (now.isJoint() || status.membersIndex() > status.commitIndex()) {
+            return;
+        }
+        Members next = now.stepTowards(replicas.members());
+        if (next.equals(now)) {
+            tell(new Note.Placed(groupId, replicas.since(), nodeId));
+            return;
+        }
+        Set<Risk> risks = turn.risks(groupId, members -> next, nowMs);
+        if (!risks.contains(Risk.BEHIND) && !risks.contains(Risk.SILENT)) {
+            turn.change(groupId, members -> next, NOBODY, nowMs);
+        }
+    }
+
+    /** Tells all nodes: while the controller goes to other nodes, it is still where the map has it no more. */
+    private void tell(Note news) {
+        for (ShardMap.Node to : map.get().nodes()) {
+            if (to.nodeId() != nodeId) {
+                notes.send(to.nodeId(), news);
+            } else if (news instanceof Note.Placed placed) {
+                take(placed);
+            } else {
+                take((Note.Lost) news);
+            }
+        }
+    }
+
+    // --- at the controller's leader ---
+
+    /** Takes what another node says of members, or what this node's own door says of one that it has refused. */
+    public void receive(int from, Note note, long nowMs) {
+        steps.at(nowMs);
+        if (from == nodeId) {
+            tell(note);
+        } else if (note instanceof Note.Placed placed) {
+            handOn(from, placed.tellerId(), placed);
+            take(placed);
+        } else if (note instanceof Note.Lost lost) {
+            handOn(from, lost.tellerId(), lost);
+            take(lost);
+        }
+    }
+
+    /** Who tells it may not reach the leader. */
+    private void handOn(int from, int tellerId, Note note) {
+        int leaderId = turn.leaderId(ShardMap.CONTROLLER);
+        if (from == tellerId && leaderId != 0 && leaderId != nodeId && leaderId != from) {
+            notes.send(leaderId, note);
+        }
+    }
+
+    private void take(Note.Placed placed) {
+        Replicas replicas =
+                leadsController() ? here.controller().roster().replicas().get(placed.groupId()) : null;
+        if (replicas != null && !replicas.isDone() && replicas.since() == placed.since()) {
+            propose(placed.groupId(), placed.since(), Controller.placed(placed.groupId(), placed.since()));
+        }
+    }
+
+    /**
+     * Another replica in the place of a lost one is always safe: it counts when the group's members name it, and by then it
+     * holds all that the group has committed (HAZARDS D11). But a second process under the name of a node that runs has to
+     * stay out.
+     */
+    private void take(Note.Lost lost) {
+        if (!leadsController()
+                || notes.reachesOther(lost.nodeId(), lost.incarnation())
+                || notes.older(Hello.CHANGES_MEMBERS, true) != null) {
+            return;
+        }
+        Long known = here.controller().roster().incarnations().get(lost.nodeId());
+        boolean isNode = map.get().nodes().stream().anyMatch(node -> node.nodeId() == lost.nodeId());
+        if (isNode && (known == null || known != lost.incarnation())) {
+            propose(lost.nodeId(), lost.incarnation(), Controller.readmit(lost.nodeId(), lost.incarnation()));
+        }
+    }
+
+    private boolean leadsController() {
+        return here.controller() != null && turn.leaderId(ShardMap.CONTROLLER) == nodeId;
+    }
+
+    /** Once for each group or node and what is said of it. */
+    private void propose(int id, long what, byte[] command) {
+        Step step = new Step(ShardMap.CONTROLLER, id, what);
+        if (steps.isDue(step)) {
+            steps.propose(step, command, () -> {});
+        }
+    }
+}

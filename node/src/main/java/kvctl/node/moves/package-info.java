@@ -1,5 +1,0 @@
-/**
- * Brings shards and replicas to where the controller wants them, one step at a time. Begin with {@link
- * kvctl.node.moves.Migrator}. Nothing here knows a clock, a random number or a thread.
- */
-package kvctl.node.moves;

@@ -1,5 +1,0 @@
-/**
- * Somebody's own program as a cluster: {@link kvctl.node.stage.ProgramStage} carries the messages between its nodes, and gives
- * each of them a port that speaks kvctl's protocol.
- */
-package kvctl.node.stage;
