@@ -3,11 +3,11 @@ package kvctl.raft;
 /** When a replica that hears no leader stands for election. */
 final class ElectionTimer {
     private final RaftConfig config;
-    private final Lot lot;
+    private final ElectionJitter lot;
     private long deadlineMs;
     private int timeoutMs;
 
-    ElectionTimer(RaftConfig config, Lot lot) {
+    ElectionTimer(RaftConfig config, ElectionJitter lot) {
         this.config = config;
         this.lot = lot;
     }

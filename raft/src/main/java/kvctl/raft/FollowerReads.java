@@ -21,10 +21,10 @@ final class FollowerReads {
     private static final class Question {
         final long token;
         final long askedMs;
-        final List<Waiter> waiters;
+        final List<CompletionCallback> waiters;
         long readIndex = UNANSWERED;
 
-        Question(long token, long askedMs, List<Waiter> waiters) {
+        Question(long token, long askedMs, List<CompletionCallback> waiters) {
             this.token = token;
             this.askedMs = askedMs;
             this.waiters = waiters;
@@ -37,10 +37,10 @@ final class FollowerReads {
 
     private final RaftConfig config;
     private final RandomGenerator random;
-    private final List<Waiter> arrived = new ArrayList<>();
+    private final List<CompletionCallback> arrived = new ArrayList<>();
     private final ArrayDeque<Question> questions = new ArrayDeque<>();
     /** What {@link WaitingReads} takes: those that ended without an answer. */
-    final List<Waiter> failed = new ArrayList<>();
+    final List<CompletionCallback> failed = new ArrayList<>();
 
     private int asking;
     private long term;
@@ -55,7 +55,7 @@ final class FollowerReads {
     }
 
     /** False if too many wait. */
-    boolean read(Waiter waiter) {
+    boolean read(CompletionCallback waiter) {
         boolean taken = arrived.size() + asking < config.limits().waitingReads();
         if (taken) {
             arrived.add(waiter);
@@ -79,11 +79,11 @@ final class FollowerReads {
     }
 
     /** Hands over those that may be served once {@code commitIndex} is applied, and gives up those that waited too long. */
-    void confirm(long commitIndex, long nowMs, List<Leadership.Read> confirmed) {
+    void confirm(long commitIndex, long nowMs, List<LeaderState.Read> confirmed) {
         while (!questions.isEmpty()) {
             Question oldest = questions.peek();
             if (oldest.isAnswered(commitIndex)) {
-                oldest.waiters.forEach(waiter -> confirmed.add(new Leadership.Read(waiter, oldest.readIndex, 0)));
+                oldest.waiters.forEach(waiter -> confirmed.add(new LeaderState.Read(waiter, oldest.readIndex, 0)));
             } else if (nowMs - oldest.askedMs >= config.electionTimeoutMaxMs()) {
                 failed.addAll(oldest.waiters);
             } else {
@@ -114,10 +114,10 @@ final class FollowerReads {
     /**
      * An answer holds for the questions before the one that it answers, too.
      *
-     * @return when the newest of them was asked; {@link Recency#NEVER} if there is none that had no answer yet
+     * @return when the newest of them was asked; {@link ReadFreshness#NEVER} if there is none that had no answer yet
      */
     long answered(ReadIndexReply reply) {
-        long askedMs = Recency.NEVER;
+        long askedMs = ReadFreshness.NEVER;
         boolean isKnown = reply.term() == term && reply.token() >= firstToken && reply.token() <= token;
         for (Question question : questions) {
             if (isKnown && question.token <= reply.token() && question.readIndex == UNANSWERED) {

@@ -18,7 +18,7 @@ import kvctl.raft.Ready.Outgoing;
 
 /**
  * One replica of one group: the algorithm of the Raft paper's Figure 2, as a state machine that calls nobody. Inputs are
- * messages, proposals, reads and the time; what is to be sent, saved and applied is taken by {@link Turn}. Time and
+ * messages, proposals, reads and the time; what is to be sent, saved and applied is taken by {@link MultiRaft}. Time and
  * randomness are arguments, so the same class runs in production and in the simulator. Not thread-safe.
  *
  * <p>Beyond Figure 2: PreVote and CheckQuorum (thesis §9.6, §6.2), ReadIndex (§6.4), leadership transfer (§3.10), a no-op
@@ -42,15 +42,15 @@ final class Raft {
     /** Until then votes are refused, so that a live leader stays, and may count on it (HAZARDS R10, C6). */
     private long votesFromMs;
 
-    private long heardMs = Recency.NEVER;
+    private long heardMs = ReadFreshness.NEVER;
     private long skippedMs;
 
     /** Only while a candidate. */
-    private Ballot ballot;
+    private VoteTally ballot;
     /** Only while the leader. */
-    private Leadership leadership;
+    private LeaderState leadership;
 
-    final Standing standing;
+    final VoterEligibility standing;
     /** Up to where the log was proven equal to that of this term's leader. */
     private long provenIndex;
     /** What its leader has committed; ahead of commitIndex while the log lacks it. */
@@ -63,10 +63,10 @@ final class Raft {
     private List<Outgoing> late = new ArrayList<>();
 
     // What Reads takes: those whose round was confirmed, and those that ended with leadership.
-    final List<Leadership.Read> confirmedReads = new ArrayList<>();
-    final List<Waiter> failedReads = new ArrayList<>();
+    final List<LeaderState.Read> confirmedReads = new ArrayList<>();
+    final List<CompletionCallback> failedReads = new ArrayList<>();
 
-    Raft(int groupId, RaftConfig config, Store.Restored restored, long lastApplied, Lot lot, long nowMs) {
+    Raft(int groupId, RaftConfig config, Store.Restored restored, long lastApplied, ElectionJitter lot, long nowMs) {
         this.groupId = groupId;
         this.config = config;
         this.election = new ElectionTimer(config, lot);
@@ -79,7 +79,7 @@ final class Raft {
         Members founders = restored.replica() == 0 ? Members.of(config.voters()) : Members.UNKNOWN;
         this.log = new RaftLog(restored.logStart(), restored.entries(), founders);
         Members.Member self = new Members.Member(config.nodeId(), restored.replica());
-        this.standing = new Standing(log, self, restored.forgetful());
+        this.standing = new VoterEligibility(log, self, restored.forgetful());
         Invariant.check(
                 lastApplied >= log.start().index(), "state covers the dropped log", lastApplied, log.firstIndex());
         Invariant.check(lastApplied <= log.lastIndex(), "state is not ahead of the log", lastApplied, log.lastIndex());
@@ -154,11 +154,11 @@ final class Raft {
     }
 
     /** Why a proposal of so many bytes can't be taken now, or null. */
-    Waiter.Failure refusal(int bytes) {
+    CompletionCallback.Failure refusal(int bytes) {
         if (role != Role.LEADER) {
-            return Waiter.Failure.NOT_LEADER;
+            return CompletionCallback.Failure.NOT_LEADER;
         }
-        return leadership.busy(bytes) ? Waiter.Failure.TOO_BUSY : null;
+        return leadership.busy(bytes) ? CompletionCallback.Failure.TOO_BUSY : null;
     }
 
     /** Hands leadership over, if this replica leads and the target is a follower of it; gives up after an election timeout. */
@@ -188,7 +188,7 @@ final class Raft {
     private void campaign(long nowMs) {
         role = Role.PRE_CANDIDATE;
         leaderId = HardState.NOBODY;
-        ballot = new Ballot();
+        ballot = new VoteTally();
         ballot.add(config.nodeId(), true);
         resetElectionTimer(nowMs);
         if (ballot.won(quorum())) {
@@ -202,7 +202,7 @@ final class Raft {
         role = Role.CANDIDATE;
         leaderId = HardState.NOBODY;
         enterTerm(currentTerm + 1, config.nodeId());
-        ballot = new Ballot();
+        ballot = new VoteTally();
         ballot.add(config.nodeId(), true);
         resetElectionTimer(nowMs);
         if (ballot.won(quorum())) {
@@ -298,7 +298,7 @@ final class Raft {
         role = Role.LEADER;
         leaderId = config.nodeId();
         ballot = null;
-        leadership = new Leadership(config, log, commitIndex, currentTerm, nowMs);
+        leadership = new LeaderState(config, log, commitIndex, currentTerm, nowMs);
         Entry noop = Entry.noop(log.lastIndex() + 1, currentTerm);
         log.append(noop);
         leadership.appended(noop);
@@ -536,7 +536,7 @@ final class Raft {
         return nowMs + skippedMs;
     }
 
-    /** When the leader, or as one a majority, was heard last, in real time; {@link Recency#NEVER} if it was not. */
+    /** When the leader, or as one a majority, was heard last, in real time; {@link ReadFreshness#NEVER} if it was not. */
     long heardMs() {
         return heardMs;
     }
@@ -544,7 +544,7 @@ final class Raft {
     // --- its state ---
 
     /** Null unless this replica leads. */
-    Leadership leadership() {
+    LeaderState leadership() {
         return leadership;
     }
 

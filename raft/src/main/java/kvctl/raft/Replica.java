@@ -14,7 +14,7 @@ import java.util.zip.CRC32C;
  * snapshots on their way in and out.
  */
 final class Replica {
-    private record Pending(long index, long term, Waiter waiter) {}
+    private record Pending(long index, long term, CompletionCallback waiter) {}
 
     final int groupId;
     final Raft raft;
@@ -66,12 +66,12 @@ final class Replica {
         }
     }
 
-    void propose(byte[] command, Waiter waiter) {
+    void propose(byte[] command, CompletionCallback waiter) {
         propose(command, waiter, proposals);
     }
 
     /** A leader that has not applied its no-op may lack what earlier ones have decided: it vouches for nothing alone. */
-    void accept(byte[] command, Waiter waiter) {
+    void accept(byte[] command, CompletionCallback waiter) {
         propose(command, waiter, isSettled() ? accepting : proposals);
     }
 
@@ -79,13 +79,13 @@ final class Replica {
         return raft.leads() && raft.leadership().hasNotTold(raft.commitIndex());
     }
 
-    /** See {@link Turn#isSettled}. */
+    /** See {@link MultiRaft#isSettled}. */
     boolean isSettled() {
         return raft.leads() && machine.lastApplied() >= raft.leadership().noopIndex();
     }
 
-    private void propose(byte[] command, Waiter waiter, Collection<Pending> waiting) {
-        Waiter.Failure refusal = raft.refusal(command.length + Entry.OVERHEAD_BYTES);
+    private void propose(byte[] command, CompletionCallback waiter, Collection<Pending> waiting) {
+        CompletionCallback.Failure refusal = raft.refusal(command.length + Entry.OVERHEAD_BYTES);
         if (refusal != null) {
             waiter.failed(refusal);
         } else {
@@ -93,36 +93,36 @@ final class Replica {
         }
     }
 
-    /** See {@link Turn#change}. */
-    void change(UnaryOperator<Members> change, Waiter waiter, long nowMs) {
-        Leadership leadership = raft.leadership();
+    /** See {@link MultiRaft#change}. */
+    void change(UnaryOperator<Members> change, CompletionCallback waiter, long nowMs) {
+        LeaderState leadership = raft.leadership();
         if (leadership == null) {
-            waiter.failed(Waiter.Failure.NOT_LEADER);
+            waiter.failed(CompletionCallback.Failure.NOT_LEADER);
         } else if (!leadership.canChange(raft.commitIndex())) {
-            waiter.failed(Waiter.Failure.TOO_BUSY);
+            waiter.failed(CompletionCallback.Failure.TOO_BUSY);
         } else {
             Members now = raft.configurations().latest();
             Members next = now.towards(change.apply(now));
             if (leadership.isReadyFor(next)) {
                 proposals.add(new Pending(leadership.change(next, nowMs), raft.currentTerm(), waiter));
             } else {
-                waiter.failed(Waiter.Failure.TOO_BUSY);
+                waiter.failed(CompletionCallback.Failure.TOO_BUSY);
             }
         }
     }
 
-    /** See {@link Turn#risks}. */
-    Set<Risk> risks(UnaryOperator<Members> change, long nowMs) {
+    /** See {@link MultiRaft#risks}. */
+    Set<MembershipRisk> risks(UnaryOperator<Members> change, long nowMs) {
         Members next = change.apply(raft.configurations().latest());
         return raft.leads() ? raft.leadership().risks(next, raft.commitIndex(), nowMs) : Set.of();
     }
 
     /** Fails at once while a snapshot comes, which would have to be there first (HAZARDS C11). */
-    void readHere(Waiter waiter) {
+    void readHere(CompletionCallback waiter) {
         if (receiving == null) {
             reads.here(waiter);
         } else {
-            waiter.failed(Waiter.Failure.TOO_OLD);
+            waiter.failed(CompletionCallback.Failure.TOO_OLD);
         }
     }
 
@@ -154,7 +154,7 @@ final class Replica {
                     if (own) {
                         pending.waiter().done(pending.index(), reply);
                     } else {
-                        pending.waiter().failed(Waiter.Failure.LOST_LEADERSHIP);
+                        pending.waiter().failed(CompletionCallback.Failure.LOST_LEADERSHIP);
                     }
                 });
             }
@@ -185,7 +185,7 @@ final class Replica {
         if (!raft.leads() && !proposals.isEmpty()) {
             List<Pending> lost = List.copyOf(proposals);
             proposals.clear();
-            lost.forEach(pending -> pending.waiter().failed(Waiter.Failure.LOST_LEADERSHIP));
+            lost.forEach(pending -> pending.waiter().failed(CompletionCallback.Failure.LOST_LEADERSHIP));
         }
         if (!raft.leads() && !sending.isEmpty()) {
             sending.values().forEach(Sending::close);
@@ -204,7 +204,7 @@ final class Replica {
             if (raft.leads() && raft.currentTerm() == pending.term()) {
                 pending.waiter().done(pending.index(), pending.term());
             } else {
-                pending.waiter().failed(Waiter.Failure.LOST_LEADERSHIP);
+                pending.waiter().failed(CompletionCallback.Failure.LOST_LEADERSHIP);
             }
         }
     }
@@ -240,7 +240,7 @@ final class Replica {
         left.addAll(accepting);
         proposals.clear();
         accepting.clear();
-        left.forEach(pending -> pending.waiter().failed(Waiter.Failure.STOPPED));
+        left.forEach(pending -> pending.waiter().failed(CompletionCallback.Failure.STOPPED));
         reads.stop();
         sending.values().forEach(Sending::close);
         sending.clear();

@@ -8,7 +8,7 @@ import kvctl.raft.Message.ReadIndexReply;
 import kvctl.raft.Ready.Outgoing;
 
 /**
- * Who wants to read the state machine of one replica, and when he may: at the leader after a round ({@link Leadership}) or
+ * Who wants to read the state machine of one replica, and when he may: at the leader after a round ({@link LeaderState}) or
  * under its lease, at a follower after a question ({@link FollowerReads}), in each case once enough is applied (HAZARDS C4).
  */
 final class WaitingReads {
@@ -19,10 +19,10 @@ final class WaitingReads {
     private final StateMachine machine;
     private final int most;
     private final FollowerReads atFollower;
-    private final ArrayDeque<Leadership.Read> confirmed = new ArrayDeque<>();
+    private final ArrayDeque<LeaderState.Read> confirmed = new ArrayDeque<>();
 
     /** What was acknowledged before {@code asOfMs} is in a state that has applied {@code asOfIndex}. */
-    private long asOfMs = Recency.NEVER;
+    private long asOfMs = ReadFreshness.NEVER;
 
     private long asOfIndex;
 
@@ -33,44 +33,44 @@ final class WaitingReads {
         this.atFollower = new FollowerReads(config, random);
     }
 
-    void atLeader(Waiter waiter) {
-        Leadership leadership = raft.leadership();
+    void atLeader(CompletionCallback waiter) {
+        LeaderState leadership = raft.leadership();
         if (leadership == null) {
-            waiter.failed(Waiter.Failure.NOT_LEADER);
+            waiter.failed(CompletionCallback.Failure.NOT_LEADER);
         } else if (leadership.tooManyReads() || confirmed.size() >= most) {
-            waiter.failed(Waiter.Failure.TOO_BUSY);
+            waiter.failed(CompletionCallback.Failure.TOO_BUSY);
         } else {
             leadership.read(waiter);
         }
     }
 
-    void here(Waiter waiter) {
+    void here(CompletionCallback waiter) {
         if (raft.leads()) {
             atLeader(waiter);
         } else if (!atFollower.read(waiter)) {
-            waiter.failed(Waiter.Failure.TOO_BUSY);
+            waiter.failed(CompletionCallback.Failure.TOO_BUSY);
         }
     }
 
-    boolean underLease(Waiter waiter, long nowMs) {
-        Leadership leadership = raft.leadership();
+    boolean underLease(CompletionCallback waiter, long nowMs) {
+        LeaderState leadership = raft.leadership();
         boolean holds = leadership != null
                 && confirmed.size() < most
                 && leadership.holdsLease(raft.commitIndex(), raft.realMs(nowMs));
         if (holds) {
-            confirmed.add(new Leadership.Read(waiter, raft.commitIndex(), 0));
+            confirmed.add(new LeaderState.Read(waiter, raft.commitIndex(), 0));
         }
         return holds;
     }
 
-    /** See {@link Turn#recency}. */
-    Recency recency(long nowMs) {
+    /** See {@link MultiRaft#recency}. */
+    ReadFreshness recency(long nowMs) {
         long lastApplied = machine.lastApplied();
         long realMs = raft.realMs(nowMs);
         long heardMs = raft.leads() ? raft.leadership().ledMs() : raft.heardMs();
-        return new Recency(
-                heardMs == Recency.NEVER ? -1 : realMs - heardMs,
-                Recency.longest(lastApplied >= asOfIndex ? asOfMs : Recency.NEVER, realMs),
+        return new ReadFreshness(
+                heardMs == ReadFreshness.NEVER ? -1 : realMs - heardMs,
+                ReadFreshness.longest(lastApplied >= asOfIndex ? asOfMs : ReadFreshness.NEVER, realMs),
                 raft.standing.holdsAllAppliedBefore(lastApplied));
     }
 
@@ -117,18 +117,18 @@ final class WaitingReads {
         raft.confirmedReads.clear();
         int most = PER_TURN;
         while (most-- > 0 && canAnswer()) {
-            Leadership.Read read = confirmed.remove();
+            LeaderState.Read read = confirmed.remove();
             read.waiter().done(machine.lastApplied(), null);
         }
-        fail(raft.failedReads, Waiter.Failure.NOT_LEADER);
-        fail(atFollower.failed, Waiter.Failure.TOO_OLD);
+        fail(raft.failedReads, CompletionCallback.Failure.NOT_LEADER);
+        fail(atFollower.failed, CompletionCallback.Failure.TOO_OLD);
     }
 
-    private static void fail(List<Waiter> waiters, Waiter.Failure why) {
+    private static void fail(List<CompletionCallback> waiters, CompletionCallback.Failure why) {
         if (waiters.isEmpty()) {
             return;
         }
-        List<Waiter> taken = List.copyOf(waiters);
+        List<CompletionCallback> taken = List.copyOf(waiters);
         waiters.clear();
         taken.forEach(waiter -> waiter.failed(why));
     }
@@ -136,14 +136,14 @@ final class WaitingReads {
     void stop() {
         confirmed.addAll(raft.confirmedReads);
         raft.confirmedReads.clear();
-        List<Leadership.Read> left = List.copyOf(confirmed);
+        List<LeaderState.Read> left = List.copyOf(confirmed);
         confirmed.clear();
-        left.forEach(read -> read.waiter().failed(Waiter.Failure.STOPPED));
-        fail(raft.failedReads, Waiter.Failure.NOT_LEADER);
+        left.forEach(read -> read.waiter().failed(CompletionCallback.Failure.STOPPED));
+        fail(raft.failedReads, CompletionCallback.Failure.NOT_LEADER);
         if (raft.leads()) {
-            raft.leadership().pendingReads().forEach(waiter -> waiter.failed(Waiter.Failure.STOPPED));
+            raft.leadership().pendingReads().forEach(waiter -> waiter.failed(CompletionCallback.Failure.STOPPED));
         }
         atFollower.follow(raft.currentTerm(), HardState.NOBODY);
-        fail(atFollower.failed, Waiter.Failure.TOO_OLD);
+        fail(atFollower.failed, CompletionCallback.Failure.TOO_OLD);
     }
 }

@@ -15,7 +15,7 @@ import java.util.stream.Collectors;
 /**
  * Breaks processes, disks and links at the rates that {@link FaultRates} and {@link LinkFaults} have drawn for a seed, and
  * puts everything right again at the end. The same for one group and for a whole cluster; what is different is
- * {@link Target}'s. What it did is in a {@link Timetable}, and can be done again, in whole or in part.
+ * {@link Target}'s. What it did is in a {@link FaultSchedule}, and can be done again, in whole or in part.
  */
 public final class Chaos {
     private static final int SOON_MS = 50;
@@ -66,7 +66,7 @@ public final class Chaos {
      *
      * @param kept numbers of the timetable
      */
-    public record Again(Timetable timetable, Set<Integer> kept) {}
+    public record Again(FaultSchedule timetable, Set<Integer> kept) {}
 
     private static final Watcher NOBODY = new Watcher() {
         @Override
@@ -82,7 +82,7 @@ public final class Chaos {
     private final LinkFaults links;
     private final FaultRates faults;
     private final RandomGenerator random;
-    private final Timetable timetable;
+    private final FaultSchedule timetable;
 
     /** Null: faults are drawn, and written down. */
     private final Set<Integer> kept;
@@ -110,7 +110,7 @@ public final class Chaos {
         this.links = links;
         this.faults = faults;
         this.random = simulation.random("chaos");
-        this.timetable = again == null ? new Timetable() : again.timetable();
+        this.timetable = again == null ? new FaultSchedule() : again.timetable();
         this.kept = again == null ? null : Set.copyOf(again.kept());
     }
 
@@ -120,7 +120,7 @@ public final class Chaos {
     }
 
     /** What was done so far, or what is done again. */
-    public Timetable timetable() {
+    public FaultSchedule timetable() {
         return timetable;
     }
 
@@ -213,21 +213,21 @@ public final class Chaos {
             again(timetable.stream(streams++).iterator());
             return;
         }
-        List<Timetable.Firing> stream = timetable.stream();
+        List<FaultSchedule.Firing> stream = timetable.stream();
         simulation.repeat(dice, meanMs, () -> over, () -> {
             count++;
-            Timetable.Firing firing = new Timetable.Firing(simulation.nowUs(), drawn.get());
+            FaultSchedule.Firing firing = new FaultSchedule.Firing(simulation.nowUs(), drawn.get());
             stream.add(firing);
             fire(firing, dice);
         });
     }
 
     /** Passes every time of the stream, also those at which nothing is to be done: so the order of all events is the same. */
-    private void again(Iterator<Timetable.Firing> stream) {
+    private void again(Iterator<FaultSchedule.Firing> stream) {
         if (!stream.hasNext()) {
             return;
         }
-        Timetable.Firing firing = stream.next();
+        FaultSchedule.Firing firing = stream.next();
         simulation.after(firing.atUs - simulation.nowUs(), () -> {
             if (!over) {
                 if (kept.contains(firing.number)) {
@@ -239,7 +239,7 @@ public final class Chaos {
         });
     }
 
-    private void fire(Timetable.Firing firing, RandomGenerator dice) {
+    private void fire(FaultSchedule.Firing firing, RandomGenerator dice) {
         Fault fault = firing.fault;
         for (int i = 0; fault != null && i < fault.parts().size(); i++) {
             Runnable end = fault.parts().get(i).deed().doTo(target);
@@ -262,7 +262,7 @@ public final class Chaos {
             if (fault.kind().cutsLinks()) {
                 cuts.add(now);
             }
-            long lastsUs = firing.lastsUs[i] == Timetable.Firing.NOT_DONE ? SOON_MS * 1000 : firing.lastsUs[i];
+            long lastsUs = firing.lastsUs[i] == FaultSchedule.Firing.NOT_DONE ? SOON_MS * 1000 : firing.lastsUs[i];
             later(lastsUs, () -> {
                 end.run();
                 if (fault.kind().cutsLinks()) {
@@ -276,7 +276,7 @@ public final class Chaos {
     }
 
     /** A part of a fault, and since when. */
-    private record InForce(Timetable.Firing firing, int part, long sinceUs) {}
+    private record InForce(FaultSchedule.Firing firing, int part, long sinceUs) {}
 
     private void ended(InForce fault) {
         if (kept == null) {

@@ -40,7 +40,7 @@ final class DiskImage {
                 parts.add((state == null ? "log start " : "snapshot ") + logStart.index() + ":" + logStart.term());
             }
             if (!entries.isEmpty()) {
-                parts.add("entries " + Wire.text(entries));
+                parts.add("entries " + MessageInfo.text(entries));
             }
             return String.join(", ", parts);
         }

@@ -29,7 +29,7 @@ public record FaultRates(
     private static final double LEASE_DRIFT = 0.05;
 
     /** Draws the faults of a seed. */
-    public static FaultRates draw(Dice dice) {
+    public static FaultRates draw(SwarmRandom dice) {
         return new FaultRates(
                 5 * dice.electionMs(),
                 dice.maybeOneOf(dice.times(500, 1_000, 3_000)),

@@ -28,7 +28,7 @@ public record LinkFaults(
     public static final LinkFaults UNRELIABLE = new LinkFaults(100, 9_000, 0.1, 0, 1, 0, 0);
 
     /** Draws the faults of a seed. */
-    public static LinkFaults draw(Dice dice) {
+    public static LinkFaults draw(SwarmRandom dice) {
         return new LinkFaults(
                 dice.oneOf(dice.times(50, 200, 2_000)),
                 dice.oneOf(dice.times(100, 1_000, 10_000, 40_000)),

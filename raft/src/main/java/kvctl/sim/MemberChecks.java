@@ -9,7 +9,7 @@ import kvctl.raft.Members;
 import kvctl.raft.Members.Member;
 import kvctl.raft.RaftStatus;
 
-/** What {@link Checks} know of the members of a group: those that are decided, and all that may yet be. */
+/** What {@link InvariantChecker} know of the members of a group: those that are decided, and all that may yet be. */
 final class MemberChecks {
     /** So many nodes and replicas of each have a bit of their own. */
     private static final int NODES = 8;
@@ -77,12 +77,12 @@ final class MemberChecks {
         boolean isStep = decided.isJoint()
                 ? next.voters().equals(decided.voters()) && !next.isJoint()
                 : (next.isJoint() ? next.outgoing() : next.voters()).equals(decided.voters());
-        Checks.require(isStep, Property.MEMBERS_IN_STEPS, "%s follow %s", next, decided);
+        InvariantChecker.require(isStep, Property.MEMBERS_IN_STEPS, "%s follow %s", next, decided);
         // A lone voter commits while it appends.
         boolean isOwn = status.role() == RaftStatus.Role.LEADER
                 && entry.term() == status.currentTerm()
                 && next.voters().size() > 1;
-        Checks.require(
+        InvariantChecker.require(
                 !isOwn || decidedIndex <= from && fromTerm == entry.term(),
                 Property.MEMBERS_IN_STEPS,
                 "S%d began to change members to %s at %s when it had committed %d:%d only, and %s at %d",

@@ -26,7 +26,7 @@ public final class SeedRun {
     private final Chaos chaos;
     private final RandomGenerator clients;
     /** Null if the members stay as they are. */
-    private final Administrator administrator;
+    private final MembershipFuzzer administrator;
 
     private boolean clientsAreOver;
 
@@ -40,7 +40,7 @@ public final class SeedRun {
                 new SimCluster.Options(
                         nodes, 1, 50, Swarm.ELECTION_MS, 2 * Swarm.ELECTION_MS, swarm.limits(), swarm.snapshotBytes()));
         this.chaos = new GroupChaos(cluster, swarm).chaos();
-        this.administrator = changing ? new Administrator(cluster.begunBy(nodes / 2 + 1)) : null;
+        this.administrator = changing ? new MembershipFuzzer(cluster.begunBy(nodes / 2 + 1)) : null;
     }
 
     /** Runs a seed on {@code nodes} nodes; the trace's end is kept if it fails. */
@@ -79,7 +79,7 @@ public final class SeedRun {
             violation = new Violation(Property.NODE_INVARIANT, broken.getMessage());
             violation.initCause(broken);
         }
-        Checks checks = cluster.checks();
+        InvariantChecker checks = cluster.checks();
         return new Outcome(
                 seed,
                 swarm,

@@ -10,17 +10,17 @@ import java.util.function.Function;
 import java.util.function.IntSupplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
+import kvctl.raft.CompletionCallback;
 import kvctl.raft.Entry;
 import kvctl.raft.Members;
 import kvctl.raft.Message;
+import kvctl.raft.MultiRaft;
 import kvctl.raft.Outbox;
 import kvctl.raft.RaftConfig;
 import kvctl.raft.RaftStatus;
-import kvctl.raft.Turn;
-import kvctl.raft.Waiter;
 
 /**
- * Nodes 1..n on one virtual clock, each with a replica of every group, under {@link Checks}. Verbs act at the current
+ * Nodes 1..n on one virtual clock, each with a replica of every group, under {@link InvariantChecker}. Verbs act at the current
  * instant; time passes only in {@link #runFor}, {@link #until} and the {@code await} verbs, which throw a {@link
  * Violation} as soon as a property is broken.
  */
@@ -58,17 +58,17 @@ public final class SimCluster {
     private record Packet(int groupId, Message message) implements SimNetwork.Packet {
         @Override
         public long sizeBytes() {
-            return Wire.sizeBytes(message);
+            return MessageInfo.sizeBytes(message);
         }
 
         @Override
         public long digest() {
-            return Wire.digest(message);
+            return MessageInfo.digest(message);
         }
 
         @Override
         public String text() {
-            return Wire.text(message);
+            return MessageInfo.text(message);
         }
     }
 
@@ -77,7 +77,7 @@ public final class SimCluster {
     private final SimNetwork<Packet> network;
     private final TreeMap<Integer, SimDisk> disks = new TreeMap<>();
     private final TreeMap<Integer, SimNode> nodes = new TreeMap<>();
-    private final TreeMap<Integer, Checks> checks = new TreeMap<>();
+    private final TreeMap<Integer, InvariantChecker> checks = new TreeMap<>();
     private final TreeMap<Integer, Integer> waiting = new TreeMap<>();
     private Members first;
     private Consumer<? super SimNode> onDiskFailure = node -> {};
@@ -93,7 +93,7 @@ public final class SimCluster {
             nodes.put(nodeId, new SimNode(nodeId, simulation, disk, outboxOf(nodeId), this::program, new NodeWatch()));
         }
         for (int groupId = 1; groupId <= options.groups(); groupId++) {
-            checks.put(groupId, new Checks(groupId, disks, logBytesMax(options.limits())));
+            checks.put(groupId, new InvariantChecker(groupId, disks, logBytesMax(options.limits())));
         }
         begunBy(options.nodes());
     }
@@ -115,7 +115,7 @@ public final class SimCluster {
 
     // --- wiring ---
 
-    private void program(SimNode node, Turn turn, long nowMs) {
+    private void program(SimNode node, MultiRaft turn, long nowMs) {
         waiting.put(node.nodeId(), 0);
         for (int groupId : checks.keySet()) {
             RaftConfig config = new RaftConfig(
@@ -193,7 +193,7 @@ public final class SimCluster {
     private final class NodeWatch implements SimNode.Watcher {
         @Override
         public void stepped(SimNode node) {
-            for (Map.Entry<Integer, Checks> group : checks.entrySet()) {
+            for (Map.Entry<Integer, InvariantChecker> group : checks.entrySet()) {
                 RaftStatus status = node.status(group.getKey());
                 group.getValue().stepped(node.nodeId(), node.incarnation(), status);
             }
@@ -216,7 +216,11 @@ public final class SimCluster {
             long digest = entries.get(entries.size() - 1).index();
             simulation
                     .trace()
-                    .note(simulation.nowUs(), nodeId, digest, () -> "S" + nodeId + " applies " + Wire.text(entries));
+                    .note(
+                            simulation.nowUs(),
+                            nodeId,
+                            digest,
+                            () -> "S" + nodeId + " applies " + MessageInfo.text(entries));
         }
 
         @Override
@@ -254,11 +258,11 @@ public final class SimCluster {
         return IntStream.rangeClosed(1, options.nodes()).boxed().toList();
     }
 
-    Checks checks() {
+    InvariantChecker checks() {
         return checks.get(GROUP);
     }
 
-    Checks checks(int groupId) {
+    InvariantChecker checks(int groupId) {
         return checks.get(groupId);
     }
 
@@ -347,7 +351,7 @@ public final class SimCluster {
     // --- verbs of clients ---
 
     /** One proposal of a client; {@link #state} says what became of it. */
-    public final class Proposal implements Waiter {
+    public final class Proposal implements CompletionCallback {
         private final byte[] command;
         private final int nodeId;
         private final int incarnation;
@@ -395,7 +399,8 @@ public final class SimCluster {
         }
 
         private void answeredNow() {
-            Checks.require(++answersSeen == 1, Property.ANSWERED_ONCE, "a proposal at S%d has two answers", nodeId);
+            InvariantChecker.require(
+                    ++answersSeen == 1, Property.ANSWERED_ONCE, "a proposal at S%d has two answers", nodeId);
             answeredOnce(nodeId, incarnation);
         }
     }
@@ -440,7 +445,7 @@ public final class SimCluster {
         long before = checks().answers().acknowledged();
         int incarnation = node.incarnation();
         waiting.merge(nodeId, 1, Integer::sum);
-        Waiter waiter = new Waiter() {
+        CompletionCallback waiter = new CompletionCallback() {
             private int answersSeen;
 
             @Override
@@ -456,7 +461,8 @@ public final class SimCluster {
             }
 
             private void once() {
-                Checks.require(++answersSeen == 1, Property.ANSWERED_ONCE, "a read at S%d has two answers", nodeId);
+                InvariantChecker.require(
+                        ++answersSeen == 1, Property.ANSWERED_ONCE, "a read at S%d has two answers", nodeId);
                 answeredOnce(nodeId, incarnation);
             }
         };
@@ -508,7 +514,7 @@ public final class SimCluster {
 
     /** Waits until a majority follows one leader; returns it. */
     public int awaitLeader(long limitMs) {
-        Checks.require(until(this::led, limitMs), Property.CONVERGENCE, "no leader within %d ms", limitMs);
+        InvariantChecker.require(until(this::led, limitMs), Property.CONVERGENCE, "no leader within %d ms", limitMs);
         return leader();
     }
 
@@ -566,7 +572,8 @@ public final class SimCluster {
 
     /** Waits until all nodes have equal logs and states, nobody waits, and no replica is forgetful. */
     public void awaitEqual(long limitMs) {
-        Checks.require(until(this::equal, limitMs), Property.CONVERGENCE, "not equal within %d ms: %s", limitMs, this);
+        InvariantChecker.require(
+                until(this::equal, limitMs), Property.CONVERGENCE, "not equal within %d ms: %s", limitMs, this);
     }
 
     private boolean equal() {

@@ -5,17 +5,17 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import kvctl.raft.Members;
+import kvctl.raft.MembershipRisk;
 import kvctl.raft.Message;
+import kvctl.raft.MultiRaft;
 import kvctl.raft.Outbox;
 import kvctl.raft.RaftStatus;
-import kvctl.raft.Risk;
-import kvctl.raft.Turn;
 
 /** One process as in production: a loop over its replicas, with a simulated network and disk. */
 public final class SimNode extends SimProcess {
     /** Builds what runs in the process at each start. */
     interface Program {
-        void start(SimNode node, Turn turn, long nowMs);
+        void start(SimNode node, MultiRaft turn, long nowMs);
     }
 
     /** Is told of what the node did. */
@@ -30,7 +30,7 @@ public final class SimNode extends SimProcess {
     private final Program program;
     private final Watcher watcher;
     private final TreeMap<Integer, SimMachine> machines = new TreeMap<>();
-    private Turn turn;
+    private MultiRaft turn;
     private Outbox witness = (groupId, to, message) -> {};
 
     SimNode(int nodeId, Simulation simulation, SimDisk disk, Outbox outbox, Program program, Watcher watcher) {
@@ -51,7 +51,7 @@ public final class SimNode extends SimProcess {
     }
 
     /** Its replicas, to be looked at; only while it is up. */
-    public Turn replicas() {
+    public MultiRaft replicas() {
         return turn;
     }
 
@@ -60,8 +60,8 @@ public final class SimNode extends SimProcess {
         witness = newWitness;
     }
 
-    /** See {@link Turn#risks}. */
-    Set<Risk> risks(int groupId, Members next) {
+    /** See {@link MultiRaft#risks}. */
+    Set<MembershipRisk> risks(int groupId, Members next) {
         return turn.risks(groupId, members -> next, nowMs());
     }
 
@@ -78,7 +78,7 @@ public final class SimNode extends SimProcess {
     public void start() {
         begin();
         machines.clear();
-        turn = new Turn(nodeId(), disk, (groupId, to, message) -> {
+        turn = new MultiRaft(nodeId(), disk, (groupId, to, message) -> {
             witness.send(groupId, to, message);
             outbox.send(groupId, to, message);
         });
@@ -105,7 +105,7 @@ public final class SimNode extends SimProcess {
     }
 
     /** Does what a client asks for inside the next turn; it is dropped if the process is down. */
-    public void execute(Consumer<Turn> request) {
+    public void execute(Consumer<MultiRaft> request) {
         input(nowMs -> request.accept(turn));
     }
 

@@ -31,7 +31,7 @@ public record Swarm(
 
     /** Draws the options of a seed. */
     public static Swarm draw(int nodes, RandomGenerator random) {
-        Dice dice = new Dice(random, ELECTION_MS);
+        SwarmRandom dice = new SwarmRandom(random, ELECTION_MS);
         return new Swarm(
                 nodes,
                 dice.oneOf(3_000, 6_000, 15_000),
@@ -44,7 +44,7 @@ public record Swarm(
                 dice.oneOf(8, 30, 300));
     }
 
-    private static RaftConfig.Limits limits(Dice dice) {
+    private static RaftConfig.Limits limits(SwarmRandom dice) {
         int snapshotEntries = dice.oneOf(1, 3, 10, 50, 1_000_000);
         return new RaftConfig.Limits(
                 dice.oneOf(1, 200, 4_000, 1 << 20),

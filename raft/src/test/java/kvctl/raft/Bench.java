@@ -133,7 +133,7 @@ final class Bench implements Outbox, Store {
     }
 
     /** Remembers its answer. */
-    static final class Answer implements Waiter {
+    static final class Answer implements CompletionCallback {
         Object reply;
         long index;
         Failure failure;
@@ -177,7 +177,7 @@ final class Bench implements Outbox, Store {
     boolean failsToSave;
     boolean recovered;
     private boolean held;
-    Turn turn;
+    MultiRaft turn;
     long nowMs = 10_000;
 
     Bench(int voters) {
@@ -243,7 +243,7 @@ final class Bench implements Outbox, Store {
     }
 
     private Bench start(int agoMs) {
-        turn = new Turn(1, this, this);
+        turn = new MultiRaft(1, this, this);
         RaftConfig config = new RaftConfig(
                 1,
                 IntStream.rangeClosed(1, voters).boxed().toList(),
@@ -332,7 +332,7 @@ final class Bench implements Outbox, Store {
         return answer;
     }
 
-    Recency recency() {
+    ReadFreshness recency() {
         return turn.recency(GROUP, nowMs);
     }
 

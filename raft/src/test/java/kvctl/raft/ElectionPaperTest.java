@@ -250,7 +250,7 @@ class ElectionPaperTest {
         bench.turn.transferLeadership(Bench.GROUP, 2, bench.nowMs);
         assertThat(only(TimeoutNow.class, bench.turn())).isEmpty();
         Answer paused = bench.propose("b");
-        assertThat(paused.failure).isEqualTo(Waiter.Failure.TOO_BUSY);
+        assertThat(paused.failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
         assertThat(only(TimeoutNow.class, bench.ack(2, 2))).containsExactly(new TimeoutNow(1, 1, 2));
         assertThat(only(TimeoutNow.class, bench.ack(2, 2))).as("once").isEmpty();
         bench.pass(Bench.ELECTION_MAX_MS / 2);
@@ -323,7 +323,7 @@ class ElectionPaperTest {
         assertThat(bench.order).as("nothing saved").isEmpty();
         Answer refused = new Answer();
         bench.turn.propose(elsewhere, new byte[1], refused);
-        assertThat(refused.failure).isEqualTo(Waiter.Failure.NOT_LEADER);
+        assertThat(refused.failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
     }
 
     // --- a replica whose disk is older than its promises ---

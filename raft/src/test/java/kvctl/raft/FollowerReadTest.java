@@ -155,15 +155,15 @@ class FollowerReadTest {
         Answer asked = term.readHere();
         long token = question(term).token();
         term.receive(3, append(2, 2, 1, List.of(), 2));
-        assertThat(asked.failure).isEqualTo(Waiter.Failure.TOO_OLD);
+        assertThat(asked.failure).isEqualTo(CompletionCallback.Failure.TOO_OLD);
         term.receive(2, new ReadIndexReply(1, token, 2));
         assertThat(asked.answers).isEqualTo(1);
 
         Bench silence = follower();
         Answer waiting = silence.readHere();
         silence.pass(Bench.ELECTION_MIN_MS);
-        assertThat(waiting.failure).as("it stands for election").isEqualTo(Waiter.Failure.TOO_OLD);
-        assertThat(silence.readHere().failure).as("no leader is known").isEqualTo(Waiter.Failure.TOO_OLD);
+        assertThat(waiting.failure).as("it stands for election").isEqualTo(CompletionCallback.Failure.TOO_OLD);
+        assertThat(silence.readHere().failure).as("no leader is known").isEqualTo(CompletionCallback.Failure.TOO_OLD);
     }
 
     /** Its questions get lost, and the leader's heartbeats come. */
@@ -177,14 +177,14 @@ class FollowerReadTest {
             bench.pass(Bench.HEARTBEAT_MS);
             bench.receive(2, append(1, 2, 1, List.of(), 2));
         }
-        assertThat(read.failure).isEqualTo(Waiter.Failure.TOO_OLD);
+        assertThat(read.failure).isEqualTo(CompletionCallback.Failure.TOO_OLD);
     }
 
     @Test
     void C11_whoReceivesASnapshotSendsReadersElsewhere() {
         Bench bench = follower();
         bench.receive(2, new InstallSnapshot(1, 2, 9, 1, 1, 0, new byte[] {'x'}, false, 0, 5));
-        assertThat(bench.readHere().failure).isEqualTo(Waiter.Failure.TOO_OLD);
+        assertThat(bench.readHere().failure).isEqualTo(CompletionCallback.Failure.TOO_OLD);
     }
 
     @Test
@@ -213,7 +213,7 @@ class FollowerReadTest {
         follower.receive(2, append(1, 0, 0, entries(1, 1, 1), 2));
         Answer first = follower.readHere();
         follower.readHere();
-        assertThat(follower.readHere().failure).isEqualTo(Waiter.Failure.TOO_BUSY);
+        assertThat(follower.readHere().failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
         reply(follower, question(follower).token(), 2);
         assertThat(first.isDone()).isTrue();
         assertThat(follower.readHere().answers).isZero();
@@ -236,7 +236,7 @@ class FollowerReadTest {
         Bench bench = follower();
         Answer read = bench.readHere();
         bench.turn.stop();
-        assertThat(read.failure).isEqualTo(Waiter.Failure.TOO_OLD);
+        assertThat(read.failure).isEqualTo(CompletionCallback.Failure.TOO_OLD);
         assertThat(read.answers).isEqualTo(1);
     }
 
@@ -262,6 +262,6 @@ class FollowerReadTest {
         Bench bench = follower();
         Answer read = bench.readHere();
         bench.receive(3, new RequestVote(2, 3, 2, 1, true));
-        assertThat(read.failure).isEqualTo(Waiter.Failure.TOO_OLD);
+        assertThat(read.failure).isEqualTo(CompletionCallback.Failure.TOO_OLD);
     }
 }

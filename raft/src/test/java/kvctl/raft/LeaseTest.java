@@ -163,12 +163,12 @@ class LeaseTest {
     @Test
     void C10_aFollowerKnowsHowOldItsDataIsAsOfItsLastQuestion() {
         Bench bench = new Bench(3).start();
-        assertThat(bench.recency()).isEqualTo(new Recency(-1, Long.MAX_VALUE, true));
+        assertThat(bench.recency()).isEqualTo(new ReadFreshness(-1, Long.MAX_VALUE, true));
         bench.receive(2, append(1, 0, 0, entries(1, 1, 1), 2));
         bench.nowMs += 7;
         assertThat(bench.recency())
                 .as("hearing the leader is no proof that it leads")
-                .isEqualTo(new Recency(7, Long.MAX_VALUE, true));
+                .isEqualTo(new ReadFreshness(7, Long.MAX_VALUE, true));
         Answer read = bench.readHere();
         long askedMs = bench.nowMs;
         bench.nowMs += 20;
@@ -180,14 +180,14 @@ class LeaseTest {
         bench.nowMs = askedMs + 90;
         assertThat(bench.recency().ageMs()).isEqualTo(102);
         bench.turn.skip(900);
-        assertThat(bench.recency()).isEqualTo(new Recency(970, 1102, true));
+        assertThat(bench.recency()).isEqualTo(new ReadFreshness(970, 1102, true));
     }
 
     @Test
     void C10_aLeaderKnowsHowOldItsDataIsAsOfItsLastAnsweredRound() {
         Bench bench = leader();
         bench.nowMs += 90;
-        assertThat(bench.recency()).isEqualTo(new Recency(90, 102, true));
+        assertThat(bench.recency()).isEqualTo(new ReadFreshness(90, 102, true));
     }
 
     /** What it had applied is in its log, but maybe not in its state any more. */
@@ -243,12 +243,12 @@ class LeaseTest {
         bench.hold();
         Answer accepted = bench.accept("x");
         bench.go().receive(3, new PreVoteReply(7, false));
-        assertThat(accepted.failure).isEqualTo(Waiter.Failure.LOST_LEADERSHIP);
-        assertThat(bench.accept("y").failure).isEqualTo(Waiter.Failure.NOT_LEADER);
+        assertThat(accepted.failure).isEqualTo(CompletionCallback.Failure.LOST_LEADERSHIP);
+        assertThat(bench.accept("y").failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
         Bench stopping = leader();
         stopping.hold();
         Answer waiting = stopping.accept("x");
         stopping.turn.stop();
-        assertThat(waiting.failure).isEqualTo(Waiter.Failure.STOPPED);
+        assertThat(waiting.failure).isEqualTo(CompletionCallback.Failure.STOPPED);
     }
 }

@@ -56,10 +56,10 @@ class MembersPaperTest {
     void M1_aChangeBeginsWhenTheOneBeforeIsCommittedAndAnEntryOfTheLeadersOwnTerm() {
         Bench bench = new Bench(3).log(1, 1).term(1, 0).start().lead();
         Answer early = bench.change(now -> now.adding(4, REPLICA));
-        assertThat(early.failure).isEqualTo(Waiter.Failure.TOO_BUSY);
+        assertThat(early.failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
         bench.ack(2, 3);
         Answer first = bench.change(now -> now.adding(4, REPLICA));
-        assertThat(bench.change(now -> now.adding(5, REPLICA)).failure).isEqualTo(Waiter.Failure.TOO_BUSY);
+        assertThat(bench.change(now -> now.adding(5, REPLICA)).failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
         assertThat(first.answers).isZero();
         bench.ack(3, 4);
         assertThat(first.index).isEqualTo(4);
@@ -74,12 +74,12 @@ class MembersPaperTest {
         bench.hold().ack(4, 3);
         Answer between = bench.change(now -> now.removing(5));
         bench.go().turn();
-        assertThat(between.failure).isEqualTo(Waiter.Failure.TOO_BUSY);
+        assertThat(between.failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
         assertThat(bench.members())
                 .as("the leader ends the joint state by itself")
                 .isEqualTo("1,4,5");
         assertThat(bench.status().lastLogIndex()).isEqualTo(4);
-        assertThat(bench.change(now -> now.removing(5)).failure).isEqualTo(Waiter.Failure.TOO_BUSY);
+        assertThat(bench.change(now -> now.removing(5)).failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
         bench.ack(5, 4);
         assertThat(bench.change(now -> now.removing(5)).failure).isNull();
     }
@@ -256,9 +256,9 @@ class MembersPaperTest {
         Bench bench = leader();
         bench.change(now -> now.adding(4, REPLICA));
         bench.ack(2, 2);
-        assertThat(bench.change(now -> now.promoting(4)).failure).isEqualTo(Waiter.Failure.TOO_BUSY);
+        assertThat(bench.change(now -> now.promoting(4)).failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
         bench.ack(4, 1);
-        assertThat(bench.change(now -> now.promoting(4)).failure).isEqualTo(Waiter.Failure.TOO_BUSY);
+        assertThat(bench.change(now -> now.promoting(4)).failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
         bench.ack(4, 2);
         assertThat(bench.change(now -> now.promoting(4)).failure).isNull();
     }
@@ -459,7 +459,7 @@ class MembersPaperTest {
         assertThat(bench.members()).isEqualTo("1,2,3>1");
         bench.pass(Bench.ELECTION_MAX_MS);
         assertThat(bench.status().role()).isEqualTo(Role.FOLLOWER);
-        assertThat(answer.failure).isEqualTo(Waiter.Failure.LOST_LEADERSHIP);
+        assertThat(answer.failure).isEqualTo(CompletionCallback.Failure.LOST_LEADERSHIP);
         bench.pass(10 * Bench.ELECTION_MAX_MS);
         assertThat(bench.status().currentTerm())
                 .as("alone it is no majority of the old ones")
@@ -471,10 +471,10 @@ class MembersPaperTest {
     @Test
     void M10_theCoreSaysWhatAChangePutsAtRisk() {
         Bench bench = leader();
-        assertThat(risks(bench, now -> now.removing(3))).containsExactly(Risk.FEW);
+        assertThat(risks(bench, now -> now.removing(3))).containsExactly(MembershipRisk.FEW);
         bench.change(now -> now.adding(4, 1).adding(5, 1).adding(6, 1));
         bench.ack(2, 2);
-        assertThat(risks(bench, now -> now.promoting(4))).containsExactly(Risk.BEHIND);
+        assertThat(risks(bench, now -> now.promoting(4))).containsExactly(MembershipRisk.BEHIND);
         for (int learner = 4; learner <= 6; learner++) {
             bench.ack(learner, 2);
         }
@@ -487,18 +487,18 @@ class MembersPaperTest {
                                 .removing(1)
                                 .removing(2)
                                 .removing(3)))
-                .containsExactly(Risk.ALL_NEW);
+                .containsExactly(MembershipRisk.ALL_NEW);
         bench.pass(Bench.ELECTION_MAX_MS / 2);
         bench.ack(2, 2);
         bench.pass(Bench.ELECTION_MAX_MS / 2);
         assertThat(risks(bench, now -> now.promoting(4).promoting(5).removing(2).removing(3)))
                 .as("4 and 5 are silent")
-                .containsExactly(Risk.SILENT);
+                .containsExactly(MembershipRisk.SILENT);
         assertThat(new Bench(3).start().turn.risks(Bench.GROUP, now -> now.removing(3), 0))
                 .isEmpty();
     }
 
-    private static Iterable<Risk> risks(Bench bench, UnaryOperator<Members> change) {
+    private static Iterable<MembershipRisk> risks(Bench bench, UnaryOperator<Members> change) {
         return bench.turn.risks(Bench.GROUP, change, bench.nowMs);
     }
 

@@ -92,7 +92,7 @@ class ReadPaperTest {
         bench.ack(2, 1);
         Answer read = bench.read();
         bench.receive(2, append(2, 0, 0, List.of(), 0));
-        assertThat(read.failure).isEqualTo(Waiter.Failure.NOT_LEADER);
+        assertThat(read.failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
         assertThat(read.answers).isEqualTo(1);
     }
 
@@ -139,12 +139,12 @@ class ReadPaperTest {
         Bench bench = new Bench(3, limits).start().lead();
         bench.read();
         bench.read();
-        assertThat(bench.read().failure).isEqualTo(Waiter.Failure.TOO_BUSY);
+        assertThat(bench.read().failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
     }
 
     @Test
     void aFollowerRefusesAndTheOnlyMemberNeedsNobody() {
-        assertThat(new Bench(3).start().read().failure).isEqualTo(Waiter.Failure.NOT_LEADER);
+        assertThat(new Bench(3).start().read().failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
         Bench alone = new Bench(1).start();
         alone.pass(Bench.ELECTION_MIN_MS);
         assertThat(alone.read().isDone()).isTrue();

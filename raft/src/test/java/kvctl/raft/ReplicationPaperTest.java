@@ -290,7 +290,7 @@ class ReplicationPaperTest {
         Bench bench = new Bench(3).start().lead();
         Answer lost = bench.propose("a");
         bench.receive(2, append(2, 1, 1, entries(2, 2), 2));
-        assertThat(lost.failure).isEqualTo(Waiter.Failure.LOST_LEADERSHIP);
+        assertThat(lost.failure).isEqualTo(CompletionCallback.Failure.LOST_LEADERSHIP);
         assertThat(lost.failure.definite()).isFalse();
         assertThat(lost.answers).isEqualTo(1);
         assertThat(bench.machine.applied).containsExactly("2:2");
@@ -309,7 +309,7 @@ class ReplicationPaperTest {
         bench.receive(2, append(2, 5, 2, entries(6, 2), 6));
         bench.go().turn();
         assertThat(bench.machine.applied).containsExactly("x", "y", "6:2");
-        assertThat(lost.failure).isEqualTo(Waiter.Failure.LOST_LEADERSHIP);
+        assertThat(lost.failure).isEqualTo(CompletionCallback.Failure.LOST_LEADERSHIP);
         assertThat(lost.answers).isEqualTo(1);
     }
 
@@ -317,7 +317,7 @@ class ReplicationPaperTest {
     void R16_aFollowerRefusesDefinitely() {
         Bench bench = new Bench(3).start();
         Answer refused = bench.propose("a");
-        assertThat(refused.failure).isEqualTo(Waiter.Failure.NOT_LEADER);
+        assertThat(refused.failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
         assertThat(refused.failure.definite()).isTrue();
     }
 
@@ -328,9 +328,9 @@ class ReplicationPaperTest {
         Answer read = bench.read();
         bench.turn.stop();
         bench.turn.stop();
-        assertThat(proposal.failure).isEqualTo(Waiter.Failure.STOPPED);
+        assertThat(proposal.failure).isEqualTo(CompletionCallback.Failure.STOPPED);
         assertThat(proposal.answers).isEqualTo(1);
-        assertThat(read.failure).isEqualTo(Waiter.Failure.STOPPED);
+        assertThat(read.failure).isEqualTo(CompletionCallback.Failure.STOPPED);
         assertThat(read.answers).isEqualTo(1);
     }
 
@@ -343,10 +343,12 @@ class ReplicationPaperTest {
         Bench bench = new Bench(3, limits).start().lead();
         assertThat(bench.propose("a").failure).isNull();
         assertThat(bench.propose("b").failure).isNull();
-        assertThat(bench.propose("c").failure).isEqualTo(Waiter.Failure.TOO_BUSY);
+        assertThat(bench.propose("c").failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
         bench.pass(2 * Bench.ELECTION_MAX_MS);
         bench.lead();
-        assertThat(bench.propose("d").failure).as("the old tail still counts").isEqualTo(Waiter.Failure.TOO_BUSY);
+        assertThat(bench.propose("d").failure)
+                .as("the old tail still counts")
+                .isEqualTo(CompletionCallback.Failure.TOO_BUSY);
         bench.ack(2, bench.status().lastLogIndex());
         assertThat(bench.propose("e").failure).isNull();
     }

@@ -4,18 +4,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import java.util.function.UnaryOperator;
+import kvctl.raft.CompletionCallback;
 import kvctl.raft.Members;
 import kvctl.raft.RaftStatus;
-import kvctl.raft.Waiter;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Members that change while nodes are cut off, wiped and late. Under {@link Checks}, as always. */
+/** Members that change while nodes are cut off, wiped and late. Under {@link InvariantChecker}, as always. */
 class MembersTest {
     private static final int ET = 600;
     private static final int COMMAND = 8;
 
-    private static final Waiter NOBODY = new Waiter() {
+    private static final CompletionCallback NOBODY = new CompletionCallback() {
         @Override
         public void done(long index, Object reply) {}
 

@@ -6,14 +6,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
+import kvctl.raft.CompletionCallback;
 import kvctl.raft.RaftConfig;
 import kvctl.raft.RaftStatus;
-import kvctl.raft.Waiter;
 import org.junit.jupiter.api.Test;
 
 /**
  * Rows of the fault matrix on one group, with their bounds in election timeouts. What must hold
- * throughout, such as that nothing acknowledged is lost and no read is stale, {@link Checks} looks at after every event.
+ * throughout, such as that nothing acknowledged is lost and no read is stale, {@link InvariantChecker} looks at after every event.
  * More rows are in {@link ConnectivityTest}.
  */
 class RaftFaultsTest {
@@ -452,7 +452,7 @@ class RaftFaultsTest {
         assertThat(cluster.until(answered, ET)).as("nobody waits for ever").isTrue();
         assertThat(all)
                 .filteredOn(proposal -> !proposal.done())
-                .allMatch(proposal -> proposal.failure() == Waiter.Failure.TOO_BUSY);
+                .allMatch(proposal -> proposal.failure() == CompletionCallback.Failure.TOO_BUSY);
         int done = (int) all.stream().filter(SimCluster.Proposal::done).count();
         return new Offered(all.size(), done, all.size() - done);
     }

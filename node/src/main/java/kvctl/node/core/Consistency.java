@@ -8,21 +8,21 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
 import kvctl.protocol.Response.Refused;
-import kvctl.raft.Recency;
-import kvctl.raft.Turn;
+import kvctl.raft.MultiRaft;
+import kvctl.raft.ReadFreshness;
 
 /**
  * Reads that ask for something else than the leader's linearizable answer, and writes that the leader may acknowledge alone:
  * because a request says so, or because the topology does. One thread uses it: the node's loop.
  */
 final class Consistency {
-    private final Turn turn;
+    private final MultiRaft turn;
     private final Groups groups;
     private final Leaders leaders;
     private final Freshness usualRead;
     private final Ack usualAck;
 
-    Consistency(Turn turn, Groups groups, Leaders leaders) {
+    Consistency(MultiRaft turn, Groups groups, Leaders leaders) {
         this.turn = turn;
         this.groups = groups;
         this.leaders = leaders;
@@ -61,7 +61,7 @@ final class Consistency {
         Freshness wanted = wanted(waiting.pending());
         if (wanted.level() == Level.STALE) {
             Waiting stale = waiting.relaxedTo(Level.STALE);
-            Recency recency = turn.recency(groupId, nowMs);
+            ReadFreshness recency = turn.recency(groupId, nowMs);
             if (recency.isWhole() && (wanted.maxAgeMs() == 0 || recency.ageMs() <= wanted.maxAgeMs())) {
                 stale.done(0, null);
             } else {
@@ -90,7 +90,7 @@ final class Consistency {
                     .formatted(groups.self().name(), shardId, version, minVersion);
             return new Refused(Code.TOO_OLD, message, leaders.leadsElsewhere(waiting.groupId()));
         }
-        Recency recency = turn.recency(waiting.groupId(), nowMs);
+        ReadFreshness recency = turn.recency(waiting.groupId(), nowMs);
         return new Response.Relaxed(waiting.relaxedTo(), answer, machine.lastAppliedTerm(), recency.heardMs(), version);
     }
 
@@ -101,7 +101,7 @@ final class Consistency {
 
     /** This replica's leader did not say how fresh it has to be. */
     Refused tooOld(Waiting waiting, long nowMs) {
-        Recency recency = turn.recency(waiting.groupId(), nowMs);
+        ReadFreshness recency = turn.recency(waiting.groupId(), nowMs);
         String known;
         if (wanted(waiting.pending()).level() != Level.STALE || recency == null) {
             known = "";

@@ -20,20 +20,20 @@ import kvctl.protocol.NodeSight;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.Message;
+import kvctl.raft.MultiRaft;
 import kvctl.raft.Outbox;
 import kvctl.raft.RaftStatus;
-import kvctl.raft.Turn;
 import kvctl.storage.Storage;
 
 /**
  * All that a node decides: its replicas, what they serve, who owns which shard, and the moves. No threads, clocks, dice or
  * sockets of its own, so that it runs the same in a process and in the simulator. The caller's loop is that of {@link
- * Turn}: everything that has come, {@link #prepare}, {@link #save}, {@link #finish}. Not thread-safe, except {@link #map}.
+ * MultiRaft}: everything that has come, {@link #prepare}, {@link #save}, {@link #finish}. Not thread-safe, except {@link #map}.
  */
 public final class Core {
     private final int nodeId;
     private final Storage storage;
-    private final Turn turn;
+    private final MultiRaft turn;
     private final Groups groups;
     private final Directory directory;
     private final Room room;
@@ -117,7 +117,7 @@ public final class Core {
         this.room = topology.isInMemory()
                 ? new Room(nodeId, self.settings().memoryBytes() / 8, true, ports.links())
                 : new Room(nodeId, ports.links());
-        this.turn = new Turn(nodeId, storage, this::send);
+        this.turn = new MultiRaft(nodeId, storage, this::send);
         this.groups = new Groups(topology, self, turn, storage, room, ports.random());
         this.directory = new Directory(nodeId, topology.shardMap(), storage.facts(), ports.links(), nowMs);
         this.migrator = new Migrator(nodeId, pace, turn, groups, directory::map, ports.links());
@@ -198,12 +198,12 @@ public final class Core {
         turn.prepare(nowMs);
     }
 
-    /** See {@link Turn#hasUntoldCommits}. */
+    /** See {@link MultiRaft#hasUntoldCommits}. */
     public boolean hasUntoldCommits() {
         return turn.hasUntoldCommits();
     }
 
-    /** See {@link Turn#tellCommits}; before {@link #prepare}. */
+    /** See {@link MultiRaft#tellCommits}; before {@link #prepare}. */
     public void tellCommits(long nowMs) {
         turn.tellCommits(nowMs);
     }

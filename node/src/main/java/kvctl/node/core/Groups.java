@@ -21,11 +21,11 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Hello;
 import kvctl.protocol.ShardMap;
-import kvctl.raft.Lot;
+import kvctl.raft.ElectionJitter;
 import kvctl.raft.Members.Member;
+import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftConfig;
 import kvctl.raft.StateMachine;
-import kvctl.raft.Turn;
 import kvctl.storage.Storage;
 
 /**
@@ -46,13 +46,13 @@ final class Groups implements Migrator.Hosted {
     private final Topology topology;
     private final Topology.Node self;
     private final ShardMap first;
-    private final Turn turn;
+    private final MultiRaft turn;
     private final Storage storage;
     private final Room room;
     private final SplittableGenerator random;
 
     /** The election timeout that all groups share; null if the nodes have machines of their own: there, leaders are better spread. */
-    private final Lot lot;
+    private final ElectionJitter lot;
 
     private final TreeMap<Integer, KvMachine> machines = new TreeMap<>();
     private Controller controller;
@@ -62,7 +62,13 @@ final class Groups implements Migrator.Hosted {
     private final RecentEvents events;
     private long nowMs;
 
-    Groups(Topology topology, Topology.Node self, Turn turn, Storage storage, Room room, SplittableGenerator random) {
+    Groups(
+            Topology topology,
+            Topology.Node self,
+            MultiRaft turn,
+            Storage storage,
+            Room room,
+            SplittableGenerator random) {
         this.topology = topology;
         this.self = self;
         this.first = topology.shardMap();
@@ -71,7 +77,7 @@ final class Groups implements Migrator.Hosted {
         this.storage = storage;
         this.room = room;
         this.random = random;
-        this.lot = topology.isOnOneMachine() ? Lot.shared(random.split()) : null;
+        this.lot = topology.isOnOneMachine() ? ElectionJitter.shared(random.split()) : null;
         boolean isEmpty = storage.groups().isEmpty() && storage.facts().get(Directory.FACT) == null;
         if (isEmpty && storage.facts().get(FOUNDED) == null && storage.facts().get(LATE) == null) {
             storage.facts().put(LATE, new byte[] {1}); // Before any other node can tell it of the cluster.

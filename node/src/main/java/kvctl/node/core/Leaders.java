@@ -10,8 +10,8 @@ import kvctl.node.control.Room;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
+import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
-import kvctl.raft.Turn;
 
 /**
  * The leaders of groups, as far as this node knows, and the replicas that could lead. One thread uses it: the node's loop;
@@ -22,14 +22,14 @@ final class Leaders {
     private static final long LITTLE_LAG = 10_000;
 
     private final Topology.Node self;
-    private final Turn turn;
+    private final MultiRaft turn;
     private final Room room;
     private final Supplier<ShardMap> newest;
     private volatile Set<Integer> led = Set.of();
     private volatile ShardMap map;
 
     /** @param newest map that this node knows, without leaders */
-    Leaders(Topology.Node self, Turn turn, Room room, Supplier<ShardMap> newest) {
+    Leaders(Topology.Node self, MultiRaft turn, Room room, Supplier<ShardMap> newest) {
         this.self = self;
         this.turn = turn;
         this.room = room;

@@ -15,20 +15,20 @@ import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
 import kvctl.raft.Entry;
+import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
-import kvctl.raft.Turn;
 import kvctl.storage.DiskUsage;
 
 /** The state of a node as people see it: its process, its replicas, its shards. One thread uses it: the node's loop. */
 final class NodeReport {
     private final Core.Ports ports;
-    private final Turn turn;
+    private final MultiRaft turn;
     private final Groups groups;
     private final Migrator migrator;
     private final Leaders leaders;
 
     /** @param ports what the node runs on */
-    NodeReport(Core.Ports ports, Turn turn, Groups groups, Migrator migrator, Leaders leaders) {
+    NodeReport(Core.Ports ports, MultiRaft turn, Groups groups, Migrator migrator, Leaders leaders) {
         this.ports = ports;
         this.turn = turn;
         this.groups = groups;

@@ -20,8 +20,8 @@ import kvctl.protocol.Response.Refused;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import kvctl.protocol.Txn;
-import kvctl.raft.Turn;
-import kvctl.raft.Waiter;
+import kvctl.raft.CompletionCallback;
+import kvctl.raft.MultiRaft;
 
 /**
  * Answers requests: finds the group of a key, has writes proposed and reads granted, and turns results into responses.
@@ -29,7 +29,7 @@ import kvctl.raft.Waiter;
  */
 final class Router {
     private final Topology.Node self;
-    private final Turn turn;
+    private final MultiRaft turn;
     private final Groups groups;
     private final Leaders leaders;
     private final NodeReport report;
@@ -47,7 +47,13 @@ final class Router {
      * @param views that clients read
      * @param newest map that this node knows, without leaders
      */
-    Router(Turn turn, Groups groups, Leaders leaders, NodeReport report, ShardViews views, Supplier<ShardMap> newest) {
+    Router(
+            MultiRaft turn,
+            Groups groups,
+            Leaders leaders,
+            NodeReport report,
+            ShardViews views,
+            Supplier<ShardMap> newest) {
         this.self = groups.self();
         this.turn = turn;
         this.groups = groups;
@@ -472,7 +478,7 @@ final class Router {
     }
 
     /** For {@link Waiting#failed}. */
-    void failed(Waiting waiting, Waiter.Failure why) {
+    void failed(Waiting waiting, CompletionCallback.Failure why) {
         int groupId = waiting.groupId();
         boolean write = changes(waiting.pending().request());
         Response answer = switch (why) {

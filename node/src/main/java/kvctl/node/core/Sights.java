@@ -4,8 +4,8 @@ import java.util.function.Predicate;
 import kvctl.protocol.Limits;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.Role;
+import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
-import kvctl.raft.Turn;
 
 /** A replica in the words of the protocol, for people who watch it. Stateless. */
 public final class Sights {
@@ -16,7 +16,12 @@ public final class Sights {
      * @param isAlive a follower has answered lately
      */
     public static NodeSight.Replica of(
-            Turn turn, RaftStatus status, long nowMs, long reads, long writes, Predicate<RaftStatus.Peer> isAlive) {
+            MultiRaft turn,
+            RaftStatus status,
+            long nowMs,
+            long reads,
+            long writes,
+            Predicate<RaftStatus.Peer> isAlive) {
         boolean leads = status.role() == RaftStatus.Role.LEADER;
         return new NodeSight.Replica(
                 status.groupId(),

@@ -6,8 +6,8 @@ import java.util.Map;
 import java.util.function.IntPredicate;
 import kvctl.node.kv.KvMachine;
 import kvctl.node.kv.ShardClocks;
-import kvctl.raft.Turn;
-import kvctl.raft.Waiter;
+import kvctl.raft.CompletionCallback;
+import kvctl.raft.MultiRaft;
 
 /** Proposes the entries by which keys end while nobody writes, in the groups that this node leads. One thread uses it: the node's loop. */
 final class Timekeeper {
@@ -18,7 +18,7 @@ final class Timekeeper {
 
     private static final long LONGEST_PAUSE_MS = 50;
 
-    private final Turn turn;
+    private final MultiRaft turn;
     private final Groups groups;
     private final IntPredicate hasRoom;
     private final Map<Integer, Round> rounds = new HashMap<>();
@@ -28,7 +28,7 @@ final class Timekeeper {
     private boolean hasProposed;
 
     /** The ticks of a group that are under way. */
-    private final class Round implements Waiter {
+    private final class Round implements CompletionCallback {
         int underWay;
         long beganMs;
         long nextMs = Long.MIN_VALUE;
@@ -46,7 +46,7 @@ final class Timekeeper {
     }
 
     /** @param hasRoom whether a group that is led here can commit a small entry (HAZARDS D12) */
-    Timekeeper(Turn turn, Groups groups, IntPredicate hasRoom) {
+    Timekeeper(MultiRaft turn, Groups groups, IntPredicate hasRoom) {
         this.hasRoom = hasRoom;
         this.turn = turn;
         this.groups = groups;
@@ -96,7 +96,7 @@ final class Timekeeper {
      *
      * @return false if there is no need: the waiter hears nothing
      */
-    boolean endFirst(int groupId, int shardId, byte[] key, Waiter waiter) {
+    boolean endFirst(int groupId, int shardId, byte[] key, CompletionCallback waiter) {
         boolean isNeeded = isOverdue(groupId, shardId, key);
         if (isNeeded) {
             propose(groupId, shardId, 1, waiter);
@@ -122,7 +122,7 @@ final class Timekeeper {
      *
      * @return false if there is no need: the waiter hears nothing
      */
-    boolean begin(int groupId, int shardId, Waiter waiter) {
+    boolean begin(int groupId, int shardId, CompletionCallback waiter) {
         boolean isNeeded = !clocks(groupId).isTimed(shardId)
                 && groups.machines().get(groupId).serves(shardId)
                 && mayTick(groupId);
@@ -140,7 +140,7 @@ final class Timekeeper {
         return groups.machines().get(groupId).clocks();
     }
 
-    private void propose(int groupId, int shardId, int mostRows, Waiter waiter) {
+    private void propose(int groupId, int shardId, int mostRows, CompletionCallback waiter) {
         hasProposed = true;
         turn.propose(groupId, clocks(groupId).tick(shardId, mostRows), waiter);
     }

@@ -4,8 +4,8 @@ import java.util.HashSet;
 import java.util.Set;
 import kvctl.node.kv.KvMachine;
 import kvctl.node.kv.command.VersionFloorCommand;
-import kvctl.raft.Turn;
-import kvctl.raft.Waiter;
+import kvctl.raft.CompletionCallback;
+import kvctl.raft.MultiRaft;
 
 /**
  * Raises the versions of all shards after the node's data was restored from a checkpoint. Each leader proposes the floor, and a shard
@@ -13,14 +13,14 @@ import kvctl.raft.Waiter;
  * This also covers a group that has no majority until long after the restore. Only the node's loop thread uses this class.
  */
 final class VersionFloorEnforcer {
-    private final Turn turn;
+    private final MultiRaft turn;
     private final Groups groups;
     private final Set<Integer> groupsWithProposal = new HashSet<>();
 
     /** 0 if the node was never restored from a checkpoint. */
     private long floor;
 
-    VersionFloorEnforcer(Turn turn, Groups groups) {
+    VersionFloorEnforcer(MultiRaft turn, Groups groups) {
         this.turn = turn;
         this.groups = groups;
     }
@@ -48,7 +48,7 @@ final class VersionFloorEnforcer {
     }
 
     private void propose(int groupId) {
-        turn.propose(groupId, new VersionFloorCommand(floor).encode(), new Waiter() {
+        turn.propose(groupId, new VersionFloorCommand(floor).encode(), new CompletionCallback() {
             @Override
             public void done(long index, Object reply) {
                 groupsWithProposal.remove(groupId);

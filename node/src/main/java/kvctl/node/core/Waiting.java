@@ -1,14 +1,15 @@
 package kvctl.node.core;
 
 import kvctl.protocol.Freshness;
-import kvctl.raft.Waiter;
+import kvctl.raft.CompletionCallback;
 
 /**
  * A request that waits for a group; the router makes its answer from what the group says.
  *
  * @param relaxedTo the answer promises no more than this, and is to say so; null: it is linearizable
  */
-record Waiting(Router router, PendingRequest pending, int groupId, Freshness.Level relaxedTo) implements Waiter {
+record Waiting(Router router, PendingRequest pending, int groupId, Freshness.Level relaxedTo)
+        implements CompletionCallback {
     Waiting relaxedTo(Freshness.Level level) {
         return new Waiting(router, pending, groupId, level);
     }

@@ -12,7 +12,7 @@ import kvctl.node.kv.ShardState;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.node.migration.Steps.Step;
 import kvctl.protocol.ShardMap;
-import kvctl.raft.Turn;
+import kvctl.raft.MultiRaft;
 
 /**
  * The source's side of moves: answers pulls from whatever its replica has applied, and where it leads, begins the copy,
@@ -20,7 +20,7 @@ import kvctl.raft.Turn;
  */
 final class Giver {
     private final int nodeId;
-    private final Turn turn;
+    private final MultiRaft turn;
     private final SortedMap<Integer, KvMachine> machines;
     private final Supplier<ShardMap> map;
     private final Notes notes;
@@ -49,7 +49,7 @@ final class Giver {
 
     Giver(
             int nodeId,
-            Turn turn,
+            MultiRaft turn,
             SortedMap<Integer, KvMachine> machines,
             Supplier<ShardMap> map,
             Notes notes,

@@ -10,11 +10,11 @@ import kvctl.node.controller.Roster;
 import kvctl.node.migration.Steps.Step;
 import kvctl.protocol.Hello;
 import kvctl.protocol.ShardMap;
+import kvctl.raft.CompletionCallback;
 import kvctl.raft.Members;
+import kvctl.raft.MembershipRisk;
+import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
-import kvctl.raft.Risk;
-import kvctl.raft.Turn;
-import kvctl.raft.Waiter;
 
 /**
  * Brings the members of the groups that this node leads to where the roster wants them, one step at a time ({@link
@@ -27,7 +27,7 @@ import kvctl.raft.Waiter;
 public final class Membership {
     private static final long LOOK_MS = 50;
 
-    private static final Waiter NOBODY = new Waiter() {
+    private static final CompletionCallback NOBODY = new CompletionCallback() {
         @Override
         public void done(long index, Object reply) {}
 
@@ -38,7 +38,7 @@ public final class Membership {
     };
 
     private final int nodeId;
-    private final Turn turn;
+    private final MultiRaft turn;
     private final Migrator.Hosted here;
     private final Supplier<ShardMap> map;
     private final Supplier<Roster> roster;
@@ -51,7 +51,12 @@ public final class Membership {
      * @param map the newest known, without leaders
      */
     public Membership(
-            Turn turn, int nodeId, Migrator.Hosted here, Supplier<ShardMap> map, Supplier<Roster> roster, Notes notes) {
+            MultiRaft turn,
+            int nodeId,
+            Migrator.Hosted here,
+            Supplier<ShardMap> map,
+            Supplier<Roster> roster,
+            Notes notes) {
         this.nodeId = nodeId;
         this.turn = turn;
         this.here = here;
@@ -97,8 +102,8 @@ public final class Membership {
             tell(new Note.Placed(groupId, replicas.since(), nodeId));
             return;
         }
-        Set<Risk> risks = turn.risks(groupId, members -> next, nowMs);
-        if (!risks.contains(Risk.BEHIND) && !risks.contains(Risk.SILENT)) {
+        Set<MembershipRisk> risks = turn.risks(groupId, members -> next, nowMs);
+        if (!risks.contains(MembershipRisk.BEHIND) && !risks.contains(MembershipRisk.SILENT)) {
             turn.change(groupId, members -> next, NOBODY, nowMs);
         }
     }

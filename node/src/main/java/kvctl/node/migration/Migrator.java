@@ -14,7 +14,7 @@ import kvctl.node.kv.KvMachine;
 import kvctl.node.kv.ShardState;
 import kvctl.node.migration.Steps.Step;
 import kvctl.protocol.ShardMap;
-import kvctl.raft.Turn;
+import kvctl.raft.MultiRaft;
 
 /**
  * Carries out moves for the groups that this node leads (HAZARDS G12). What is to be done follows from the newest map and
@@ -46,7 +46,7 @@ public final class Migrator {
     }
 
     private final int nodeId;
-    private final Turn turn;
+    private final MultiRaft turn;
     private final Hosted here;
     private final SortedMap<Integer, KvMachine> machines;
     private final Supplier<ShardMap> map;
@@ -60,7 +60,7 @@ public final class Migrator {
     private long rounds;
 
     /** @param map the newest known, without leaders */
-    public Migrator(int nodeId, Pace pace, Turn turn, Hosted here, Supplier<ShardMap> map, Notes notes) {
+    public Migrator(int nodeId, Pace pace, MultiRaft turn, Hosted here, Supplier<ShardMap> map, Notes notes) {
         this.nodeId = nodeId;
         this.turn = turn;
         this.here = here;

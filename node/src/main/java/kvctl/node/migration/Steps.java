@@ -2,8 +2,8 @@ package kvctl.node.migration;
 
 import java.util.Map;
 import java.util.TreeMap;
-import kvctl.raft.Turn;
-import kvctl.raft.Waiter;
+import kvctl.raft.CompletionCallback;
+import kvctl.raft.MultiRaft;
 
 /**
  * Steps of moves that this node has proposed lately, so that each is proposed once, and again if nothing came of it; and
@@ -13,7 +13,7 @@ final class Steps {
     /** Until a step that was proposed may be proposed again, in ms. */
     static final long AGAIN_MS = 100;
 
-    private final Turn turn;
+    private final MultiRaft turn;
     private final Pace pace;
     private final Map<Step, Long> proposed = new TreeMap<>();
     private long nextMs = Long.MAX_VALUE;
@@ -29,7 +29,7 @@ final class Steps {
         }
     }
 
-    Steps(Turn turn, Pace pace) {
+    Steps(MultiRaft turn, Pace pace) {
         this.turn = turn;
         this.pace = pace;
     }
@@ -75,7 +75,7 @@ final class Steps {
 
     /** @param then runs when the entry was applied */
     void propose(Step step, byte[] command, Runnable then) {
-        turn.propose(step.groupId(), command, new Waiter() {
+        turn.propose(step.groupId(), command, new CompletionCallback() {
             @Override
             public void done(long index, Object reply) {
                 proposed.remove(step);

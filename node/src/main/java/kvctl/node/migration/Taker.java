@@ -12,8 +12,8 @@ import kvctl.node.kv.ShardState;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.node.migration.Steps.Step;
 import kvctl.protocol.ShardMap;
-import kvctl.raft.Turn;
-import kvctl.raft.Waiter;
+import kvctl.raft.CompletionCallback;
+import kvctl.raft.MultiRaft;
 
 /** The receiving group's side of moves, where this node leads it: asks for one piece after the other and installs it. */
 final class Taker {
@@ -24,7 +24,7 @@ final class Taker {
     private static final int FRUITLESS = 10;
 
     private final int nodeId;
-    private final Turn turn;
+    private final MultiRaft turn;
     private final Room room;
     private final Steps steps;
     private final Map<Step, Pulling> pullings = new TreeMap<>();
@@ -42,7 +42,7 @@ final class Taker {
         String waitsFor = "";
     }
 
-    Taker(int nodeId, Turn turn, Room room, Steps steps) {
+    Taker(int nodeId, MultiRaft turn, Room room, Steps steps) {
         this.nodeId = nodeId;
         this.turn = turn;
         this.room = room;
@@ -196,7 +196,7 @@ final class Taker {
     private void install(Step step, Pulling pulling, ShardChunk chunk, int fromGroupId) {
         pulling.installing = true;
         pulling.waitsFor = "";
-        turn.propose(step.groupId(), KvMachine.install(chunk, fromGroupId), new Waiter() {
+        turn.propose(step.groupId(), KvMachine.install(chunk, fromGroupId), new CompletionCallback() {
             @Override
             public void done(long index, Object reply) {
                 pulling.installing = false;

@@ -16,11 +16,11 @@ import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
 import kvctl.sim.Chaos;
 import kvctl.sim.Fault;
+import kvctl.sim.FaultSchedule;
 import kvctl.sim.LinkFaults;
 import kvctl.sim.SimNetwork;
 import kvctl.sim.SimProcess;
 import kvctl.sim.Simulation;
-import kvctl.sim.Timetable;
 import kvctl.storage.MemoryDisk;
 
 /**
@@ -74,7 +74,7 @@ final class ClusterChaos implements Chaos.Target {
     }
 
     /** All that was done so far. */
-    Timetable timetable() {
+    FaultSchedule timetable() {
         return chaos.timetable();
     }
 

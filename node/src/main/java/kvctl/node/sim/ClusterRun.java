@@ -6,9 +6,9 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import kvctl.sim.Chaos;
+import kvctl.sim.FaultSchedule;
 import kvctl.sim.Outcome;
 import kvctl.sim.Simulation;
-import kvctl.sim.Timetable;
 
 /**
  * One seed of a whole cluster from beginning to end: first chaos with configurations that come and go under clients, and
@@ -36,7 +36,7 @@ public final class ClusterRun {
      * What is run.
      *
      * @param txn the clients make transactions, let keys end and watch, and clocks jump
-     * @param only numbers of the faults that are done, by the seed's {@link Timetable}; null: all that the seed draws
+     * @param only numbers of the faults that are done, by the seed's {@link FaultSchedule}; null: all that the seed draws
      */
     public record Options(long seed, ClusterSize shape, boolean txn, Set<Integer> only) {
         /** A seed with all its faults. */
@@ -69,7 +69,7 @@ public final class ClusterRun {
     }
 
     /** @param again what to do again; null: draws */
-    private ClusterRun(Options options, Timetable again) {
+    private ClusterRun(Options options, FaultSchedule again) {
         this.options = options;
         this.simulation = new Simulation(options.seed());
         this.swarm = ShardSwarm.draw(simulation.random("swarm"), options.shape());
@@ -86,7 +86,7 @@ public final class ClusterRun {
     }
 
     /** All that a seed does, up to where it breaks if it does. */
-    public static Timetable timetable(Options options) {
+    public static FaultSchedule timetable(Options options) {
         ClusterRun all =
                 new ClusterRun(Options.of(options.seed(), options.shape()).withTxn(options.txn()), null);
         all.run(0);
@@ -112,7 +112,7 @@ public final class ClusterRun {
     }
 
     /** Does again what is left of a timetable of the same seed and shape. */
-    static Outcome again(Options options, Timetable timetable) {
+    static Outcome again(Options options, FaultSchedule timetable) {
         return new ClusterRun(options, timetable).run(0);
     }
 

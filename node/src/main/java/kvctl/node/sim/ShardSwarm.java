@@ -6,9 +6,9 @@ import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import kvctl.node.migration.Pace;
 import kvctl.node.topology.Topology;
-import kvctl.sim.Dice;
 import kvctl.sim.FaultRates;
 import kvctl.sim.LinkFaults;
+import kvctl.sim.SwarmRandom;
 
 /**
  * The plan of one seed for its cluster: its size and pace, its clients, changes of its configuration, and the faults that
@@ -58,7 +58,7 @@ public record ShardSwarm(
 
     /** Draws the options of a seed. What the shape asks for is drawn too, so that the rest is as it would be without. */
     public static ShardSwarm draw(RandomGenerator random, ClusterSize shape) {
-        Dice dice = new Dice(random, ELECTION_MS);
+        SwarmRandom dice = new SwarmRandom(random, ELECTION_MS);
         return new ShardSwarm(
                 asked(shape.nodes(), dice.oneOf(3, 3, 4, 5)),
                 asked(shape.groups(), dice.oneOf(1, 2, 3)),

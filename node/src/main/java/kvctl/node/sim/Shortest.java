@@ -4,9 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
-import kvctl.sim.Fewest;
+import kvctl.sim.DeltaDebugger;
+import kvctl.sim.FaultSchedule;
 import kvctl.sim.Outcome;
-import kvctl.sim.Timetable;
 
 /**
  * The shortest schedule of faults that was found with which a seed still breaks the same rule. All of it is done at the times
@@ -18,7 +18,7 @@ import kvctl.sim.Timetable;
  * @param isMinimal with any single one of them left out the rule holds
  * @param outcome of the run with these alone, with the end of its trace
  */
-public record Shortest(List<Timetable.Row> faults, int of, int runs, boolean isMinimal, Outcome outcome) {
+public record Shortest(List<FaultSchedule.Row> faults, int of, int runs, boolean isMinimal, Outcome outcome) {
     private static final int ROWS = 40;
 
     /**
@@ -34,9 +34,9 @@ public record Shortest(List<Timetable.Row> faults, int of, int runs, boolean isM
         if (!(first.broken() instanceof Breach breach)) {
             return null;
         }
-        Timetable timetable = ClusterRun.timetable(options);
+        FaultSchedule timetable = ClusterRun.timetable(options);
         List<Integer> all = new ArrayList<>();
-        for (Timetable.Row row : timetable.rows()) {
+        for (FaultSchedule.Row row : timetable.rows()) {
             if (options.only() == null || options.only().contains(row.number())) {
                 all.add(row.number());
             }
@@ -44,10 +44,10 @@ public record Shortest(List<Timetable.Row> faults, int of, int runs, boolean isM
         if (!breaks(options.only(all), timetable, breach.rule())) {
             throw new IllegalStateException("seed " + options.seed() + " breaks nothing when it is done again");
         }
-        Fewest fewest = Fewest.of(
+        DeltaDebugger fewest = DeltaDebugger.of(
                 all, kept -> !stop.getAsBoolean() && breaks(options.only(kept), timetable, breach.rule()), runsMax);
         Set<Integer> left = Set.copyOf(fewest.left());
-        List<Timetable.Row> faults = timetable.rows().stream()
+        List<FaultSchedule.Row> faults = timetable.rows().stream()
                 .filter(row -> left.contains(row.number()))
                 .toList();
         boolean isMinimal = fewest.isMinimal() && !stop.getAsBoolean();
@@ -55,7 +55,7 @@ public record Shortest(List<Timetable.Row> faults, int of, int runs, boolean isM
                 faults, all.size(), fewest.tries(), isMinimal, ClusterRun.recorded(options.only(left), ROWS));
     }
 
-    private static boolean breaks(ClusterRun.Options options, Timetable timetable, Rule rule) {
+    private static boolean breaks(ClusterRun.Options options, FaultSchedule timetable, Rule rule) {
         return ClusterRun.again(options, timetable).broken() instanceof Breach breach && breach.rule() == rule;
     }
 

@@ -17,9 +17,9 @@ import kvctl.protocol.Configuration;
 import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
+import kvctl.raft.CompletionCallback;
+import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftConfig;
-import kvctl.raft.Turn;
-import kvctl.raft.Waiter;
 import kvctl.storage.Identity;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
@@ -35,7 +35,7 @@ class MigratorTest {
             ControllerBox.first(SHARDS, List.of(new Configuration.Group(GROUP, "g1", List.of(1), 1)));
     private final Storage storage =
             Storage.inMemory(new MemoryDisk(), new Identity("id", "n1", 1), 1, StorageConfig.DEFAULT);
-    private final Turn turn = new Turn(1, storage, (group, to, message) -> {});
+    private final MultiRaft turn = new MultiRaft(1, storage, (group, to, message) -> {});
     private final TreeMap<Integer, KvMachine> machines = new TreeMap<>();
     private final Migrator migrator = new Migrator(1, Pace.DEFAULT, turn, new OneGroup(), () -> map, (to, note) -> {});
     private long nowMs;
@@ -85,7 +85,7 @@ class MigratorTest {
         int[] written = new int[1];
         for (int i = 1; i <= TURNS; i++) {
             Request.Put put = new Request.Put(new Request.Tag(1, 9, i, i), new byte[] {(byte) i}, new byte[10]);
-            turn.propose(GROUP, KvMachine.command(put, Shards.of(put.key(), SHARDS)), new Waiter() {
+            turn.propose(GROUP, KvMachine.command(put, Shards.of(put.key(), SHARDS)), new CompletionCallback() {
                 @Override
                 public void done(long index, Object reply) {
                     written[0]++;

@@ -8,7 +8,7 @@ import kvctl.node.sim.Breach;
 import kvctl.node.sim.ClusterRun;
 import kvctl.node.sim.ClusterSize;
 import kvctl.node.sim.Shortest;
-import kvctl.sim.Timetable;
+import kvctl.sim.FaultSchedule;
 
 /**
  * Shortens a seed's schedule; loaded by a {@link World}, so what it answers is of classes that all worlds share. Null if the
@@ -25,7 +25,7 @@ public final class ShortestOf implements LongFunction<Map<String, Object>> {
             return null;
         }
         List<Integer> left =
-                shortest.faults().stream().map(Timetable.Row::number).toList();
+                shortest.faults().stream().map(FaultSchedule.Row::number).toList();
         List<Integer> needless = new ArrayList<>();
         for (int number : left) {
             List<Integer> without = new ArrayList<>(left);

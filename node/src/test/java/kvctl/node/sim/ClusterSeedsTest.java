@@ -7,9 +7,9 @@ import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import kvctl.sim.Fault;
+import kvctl.sim.FaultSchedule;
 import kvctl.sim.Outcome;
 import kvctl.sim.SeedRange;
-import kvctl.sim.Timetable;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -87,13 +87,13 @@ class ClusterSeedsTest {
     void allThatASeedDidDoneAgainIsTheSameRun() {
         for (long seed = 5_000; seed < 5_005; seed++) {
             ClusterRun.Options options = ClusterRun.Options.of(seed, ClusterSize.DRAWN);
-            List<Timetable.Row> rows = ClusterRun.timetable(options).rows();
+            List<FaultSchedule.Row> rows = ClusterRun.timetable(options).rows();
             assertThat(rows)
-                    .extracting(Timetable.Row::number)
+                    .extracting(FaultSchedule.Row::number)
                     .containsExactlyElementsOf(
                             IntStream.rangeClosed(1, rows.size()).boxed().toList());
-            assertThat(rows).isSortedAccordingTo(Comparator.comparingLong(Timetable.Row::atUs));
-            List<Integer> all = rows.stream().map(Timetable.Row::number).toList();
+            assertThat(rows).isSortedAccordingTo(Comparator.comparingLong(FaultSchedule.Row::atUs));
+            List<Integer> all = rows.stream().map(FaultSchedule.Row::number).toList();
             Outcome once = ClusterRun.run(options, new Coverage());
             Outcome again = ClusterRun.run(options.only(all), new Coverage());
             assertThat(again.traceHash()).as("trace of seed %d", seed).isEqualTo(once.traceHash());
@@ -111,7 +111,7 @@ class ClusterSeedsTest {
                 .doesNotContain("crash")
                 .doesNotContain("lost: ");
         assertThat(none.report()).contains("kvctl simulate --trace --only none --seed 1");
-        Timetable.Row kill = ClusterRun.timetable(options).rows().stream()
+        FaultSchedule.Row kill = ClusterRun.timetable(options).rows().stream()
                 .filter(row -> row.kind() == Fault.Kind.KILL)
                 .findFirst()
                 .orElseThrow();

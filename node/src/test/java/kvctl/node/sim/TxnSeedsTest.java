@@ -3,9 +3,9 @@ package kvctl.node.sim;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
+import kvctl.sim.FaultSchedule;
 import kvctl.sim.Outcome;
 import kvctl.sim.SeedRange;
-import kvctl.sim.Timetable;
 import org.junit.jupiter.api.Test;
 
 /** Seeds of whole clusters with transactions, keys that end and watches. {@link SeedRange#asked} says how to run others. */
@@ -44,10 +44,10 @@ class TxnSeedsTest {
 
     @Test
     void allThatASeedDidDoneAgainIsTheSameRunWithItsJumps() {
-        List<Timetable.Row> rows = ClusterRun.timetable(options(3)).rows();
+        List<FaultSchedule.Row> rows = ClusterRun.timetable(options(3)).rows();
         assertThat(rows).anyMatch(row -> row.text().contains("jumps"));
         Outcome again =
-                run(options(3).only(rows.stream().map(Timetable.Row::number).toList()));
+                run(options(3).only(rows.stream().map(FaultSchedule.Row::number).toList()));
         assertThat(again.traceHash()).isEqualTo(run(options(3)).traceHash());
     }
 }

@@ -10,8 +10,8 @@ import kvctl.node.kv.command.CommandText;
 import kvctl.node.kv.command.WriteCommand;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
+import kvctl.raft.CompletionCallback;
 import kvctl.raft.Entry;
-import kvctl.raft.Waiter;
 import kvctl.sim.SimNode;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
@@ -61,7 +61,7 @@ final class VirtualClient {
                 .array();
         return new Call(op.word() + " '" + key + "'", 0, limitMs, node -> DONE) {
             @Override
-            void send(SimNode node, Waiter waiter) {
+            void send(SimNode node, CompletionCallback waiter) {
                 isExposed = true;
                 node.execute(turn -> {
                     if (byLeader) {
@@ -78,7 +78,7 @@ final class VirtualClient {
     Pending get(String key, int fromId, long limitMs) {
         return new Call("get '" + key + "'", fromId, limitMs, node -> value(node, key)) {
             @Override
-            void send(SimNode node, Waiter waiter) {
+            void send(SimNode node, CompletionCallback waiter) {
                 node.execute(turn -> turn.readHere(GROUP, waiter));
             }
         };
@@ -120,7 +120,7 @@ final class VirtualClient {
             this.answer = answer;
         }
 
-        abstract void send(SimNode node, Waiter waiter);
+        abstract void send(SimNode node, CompletionCallback waiter);
 
         @Override
         public Ran poll() {
@@ -138,7 +138,7 @@ final class VirtualClient {
 
         private void ask(SimNode node) {
             askedId = node.nodeId();
-            send(node, new Waiter() {
+            send(node, new CompletionCallback() {
                 @Override
                 public void done(long index, Object reply) {
                     ended = ended == null ? answer.apply(node) : ended;

@@ -9,8 +9,8 @@ import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.node.sim.Coverage;
 import kvctl.node.sim.Shortest;
+import kvctl.sim.FaultSchedule;
 import kvctl.sim.Outcome;
-import kvctl.sim.Timetable;
 
 /** What came of all seeds so far, and how it is told. */
 final class SimulateResult {
@@ -141,10 +141,10 @@ final class SimulateResult {
         json.name("broken").text(shortest.outcome().broken().getMessage());
         json.name("again").text(shortest.outcome().again() + shortest.outcome().seed());
         json.name("faults").open('[');
-        for (Timetable.Row row : shortest.faults()) {
+        for (FaultSchedule.Row row : shortest.faults()) {
             json.open('{').name("number").number(row.number());
             json.name("fault").text(row.kind().word()).name("text").text(row.text());
-            if (row.atUs() != Timetable.ALWAYS) {
+            if (row.atUs() != FaultSchedule.ALWAYS) {
                 json.name("at_ms").number(row.atUs() / 1000.0);
                 json.name("for_ms").number(row.lastsUs() / 1000.0);
             }

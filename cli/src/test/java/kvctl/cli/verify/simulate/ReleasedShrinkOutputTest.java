@@ -10,8 +10,8 @@ import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.node.sim.Shortest;
 import kvctl.sim.Fault;
+import kvctl.sim.FaultSchedule;
 import kvctl.sim.Outcome;
-import kvctl.sim.Timetable;
 import org.junit.jupiter.api.Test;
 
 /** Checks the JSON fields that {@code simulate --shrink} writes only if a seed fails, which no seed of a correct build does. */
@@ -21,7 +21,8 @@ final class ReleasedShrinkOutputTest {
         Outcome failure = new Outcome(1, null, new IllegalStateException("failed"), 1, 1, 1, List.of(), "", "");
         SimulateResult result = new SimulateResult();
         result.add(failure);
-        result.shortest = new Shortest(List.of(new Timetable.Row(1, Fault.Kind.KILL, "n1", 1, 1)), 1, 1, true, failure);
+        result.shortest =
+                new Shortest(List.of(new FaultSchedule.Row(1, Fault.Kind.KILL, "n1", 1, 1)), 1, 1, true, failure);
         TestConsole console = new TestConsole();
 
         result.write(new Shell(console.console(), Settings.of(Map.of()).withFormat(Format.JSON)), 1, false);

@@ -13,12 +13,12 @@ import kvctl.raft.Ready.ChunkWanted;
 import kvctl.raft.Ready.Outgoing;
 
 /** A leader's side of replication and of linearizable reads. Exists only while the replica leads, for one term. */
-final class Leadership {
+final class LeaderState {
     /** Election timeouts without an answer after which a snapshot is given up. */
     private static final int SNAPSHOT_PATIENCE = 10;
 
     /** A read whose round has been confirmed: it may be served once {@code readIndex} is applied. */
-    record Read(Waiter waiter, long readIndex, long round) {}
+    record Read(CompletionCallback waiter, long readIndex, long round) {}
 
     /** A follower's {@link Message.ReadIndex}, a read like others but for its answer. */
     private record Question(int from, long token, long readIndex, long round) {}
@@ -35,7 +35,7 @@ final class Leadership {
     private boolean votes;
 
     private final List<Progress> followers = new ArrayList<>();
-    private final List<Waiter> arrivedReads = new ArrayList<>();
+    private final List<CompletionCallback> arrivedReads = new ArrayList<>();
     private final ArrayDeque<Read> roundReads = new ArrayDeque<>();
     private final List<Question> arrivedQuestions = new ArrayList<>();
     private final ArrayDeque<Question> roundQuestions = new ArrayDeque<>();
@@ -46,7 +46,7 @@ final class Leadership {
     private long timedMs;
     private long timedIndex;
     /** A quorum has answered a round that was begun then, so nobody else led by that time. */
-    private long ledMs = Recency.NEVER;
+    private long ledMs = ReadFreshness.NEVER;
 
     private long ledIndex;
     /** A TimeoutNow that is still on its way may make another leader while followers hear this one (HAZARDS R14). */
@@ -64,7 +64,7 @@ final class Leadership {
     private long transferDeadlineMs;
     private boolean timeoutNowSent;
 
-    Leadership(RaftConfig config, RaftLog log, long commitIndex, long term, long nowMs) {
+    LeaderState(RaftConfig config, RaftLog log, long commitIndex, long term, long nowMs) {
         this.config = config;
         this.log = log;
         this.term = term;
@@ -170,22 +170,22 @@ final class Leadership {
                 .orElse(HardState.NOBODY);
     }
 
-    /** See {@link Turn#risks}. */
-    EnumSet<Risk> risks(Members next, long commitIndex, long nowMs) {
+    /** See {@link MultiRaft#risks}. */
+    EnumSet<MembershipRisk> risks(Members next, long commitIndex, long nowMs) {
         Quorum after = next.quorum();
-        EnumSet<Risk> risks = EnumSet.noneOf(Risk.class);
+        EnumSet<MembershipRisk> risks = EnumSet.noneOf(MembershipRisk.class);
         if (after.voters().size() < Math.min(3, quorum.voters().size())) {
-            risks.add(Risk.FEW);
+            risks.add(MembershipRisk.FEW);
         }
         if (Collections.disjoint(after.voters(), quorum.voters())) {
-            risks.add(Risk.ALL_NEW);
+            risks.add(MembershipRisk.ALL_NEW);
         }
         if (!after.reached(nodeId -> isThere(nodeId, nowMs))) {
-            risks.add(Risk.SILENT);
+            risks.add(MembershipRisk.SILENT);
         }
         if (!after.voters().stream()
                 .allMatch(nodeId -> quorum.voters().contains(nodeId) || keepsUp(nodeId, commitIndex))) {
-            risks.add(Risk.BEHIND);
+            risks.add(MembershipRisk.BEHIND);
         }
         return risks;
     }
@@ -261,7 +261,7 @@ final class Leadership {
         return broadcast;
     }
 
-    /** See {@link Turn#hasUntoldCommits}. */
+    /** See {@link MultiRaft#hasUntoldCommits}. */
     boolean hasNotTold(long commitIndex) {
         return commitIndex > toldCommitIndex && !followers.isEmpty();
     }
@@ -413,7 +413,7 @@ final class Leadership {
         return waiting >= config.limits().waitingReads();
     }
 
-    void read(Waiter waiter) {
+    void read(CompletionCallback waiter) {
         arrivedReads.add(waiter);
     }
 
@@ -426,7 +426,7 @@ final class Leadership {
         if (commitIndex < noopIndex) {
             return;
         }
-        for (Waiter waiter : arrivedReads) {
+        for (CompletionCallback waiter : arrivedReads) {
             roundReads.add(new Read(waiter, commitIndex, round));
         }
         arrivedReads.clear();
@@ -453,8 +453,8 @@ final class Leadership {
     }
 
     /** Every read that is not confirmed; leadership is over (HAZARDS C3). */
-    List<Waiter> pendingReads() {
-        List<Waiter> pending = new ArrayList<>();
+    List<CompletionCallback> pendingReads() {
+        List<CompletionCallback> pending = new ArrayList<>();
         roundReads.forEach(read -> pending.add(read.waiter()));
         pending.addAll(arrivedReads);
         return pending;
@@ -498,7 +498,7 @@ final class Leadership {
                 refusesVotesMs = Math.min(refusesVotesMs, progress.refusesVotesMs);
             }
         }
-        return !leaseIsOver && commitIndex >= noopIndex && Recency.longest(ledMs, nowMs) < refusesVotesMs;
+        return !leaseIsOver && commitIndex >= noopIndex && ReadFreshness.longest(ledMs, nowMs) < refusesVotesMs;
     }
 
     /** See {@link #ledMs}. */

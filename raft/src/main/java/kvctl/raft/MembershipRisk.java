@@ -1,7 +1,7 @@
 package kvctl.raft;
 
 /** What a change of members puts at risk, though Raft would make it (HAZARDS M10). */
-public enum Risk {
+public enum MembershipRisk {
     /** With fewer than three voters the loss of one stops the group, and it had more. */
     FEW,
     /** None of the voters stays: what is wrong with the new ones is noticed when the old ones are gone. */

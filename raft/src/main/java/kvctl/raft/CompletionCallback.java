@@ -1,12 +1,12 @@
 package kvctl.raft;
 
 /** Whoever waits for a proposal or a read. Called exactly once, by the node's loop (HAZARDS R16). */
-public interface Waiter {
+public interface CompletionCallback {
     /**
      * A proposal was committed and applied, or is accepted, or a read may now be served from the state machine.
      *
      * @param index of the entry, or the read index
-     * @param reply of the state machine; the term of an entry that is only {@linkplain Turn#accept accepted}; null for a read
+     * @param reply of the state machine; the term of an entry that is only {@linkplain MultiRaft#accept accepted}; null for a read
      */
     void done(long index, Object reply);
 

@@ -5,19 +5,19 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
+import kvctl.raft.CompletionCallback;
 import kvctl.raft.Entry;
 import kvctl.raft.Members;
 import kvctl.raft.Members.Member;
+import kvctl.raft.MembershipRisk;
+import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
-import kvctl.raft.Risk;
-import kvctl.raft.Turn;
-import kvctl.raft.Waiter;
 
 /**
  * Changes the members of a group all the time, at every node that believes to lead, and wipes disks, also those of
  * members. A majority always remembers what it has promised. At the end every node becomes a voter again.
  */
-final class Administrator {
+final class MembershipFuzzer {
     private static final int GROUP = SimCluster.GROUP;
     private static final int CHANGE_MS = 150;
     private static final int LOSS_MS = 700;
@@ -30,7 +30,7 @@ final class Administrator {
     private final SimCluster cluster;
     private final RandomGenerator random;
 
-    Administrator(SimCluster cluster) {
+    MembershipFuzzer(SimCluster cluster) {
         this.cluster = cluster;
         this.random = cluster.simulation().random("members");
     }
@@ -136,7 +136,7 @@ final class Administrator {
         });
     }
 
-    private void change(Turn turn, UnaryOperator<Members> change, SimNode node) {
+    private void change(MultiRaft turn, UnaryOperator<Members> change, SimNode node) {
         try {
             turn.change(
                     GROUP,
@@ -159,10 +159,10 @@ final class Administrator {
     }
 
     /** What was said to be decided is an entry that names members. */
-    private record Decided(SimNode node) implements Waiter {
+    private record Decided(SimNode node) implements CompletionCallback {
         @Override
         public void done(long index, Object reply) {
-            Checks.require(
+            InvariantChecker.require(
                     node.disk().current(GROUP).entry(index).kind() == Entry.Kind.MEMBERS,
                     Property.ANSWER_IS_TRUE,
                     "a change of members is said to be decided at %d",
@@ -182,7 +182,7 @@ final class Administrator {
                 ask(node, members -> repaired(members, node));
             }
         });
-        Checks.require(
+        InvariantChecker.require(
                 cluster.until(this::isWhole, limitMs),
                 Property.CONVERGENCE,
                 "not all nodes are members within %d ms: %s",
@@ -210,8 +210,8 @@ final class Administrator {
     /** The next step, if new voters have caught up and a majority of them answers. */
     private Members repaired(Members members, SimNode leader) {
         Members next = members.stepTowards(all().voters());
-        Set<Risk> risks = leader.risks(GROUP, next);
-        if (next.equals(members) || risks.contains(Risk.BEHIND) || risks.contains(Risk.SILENT)) {
+        Set<MembershipRisk> risks = leader.risks(GROUP, next);
+        if (next.equals(members) || risks.contains(MembershipRisk.BEHIND) || risks.contains(MembershipRisk.SILENT)) {
             throw new IllegalArgumentException("nobody has caught up yet");
         }
         return next;

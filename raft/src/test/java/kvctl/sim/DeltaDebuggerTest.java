@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-class FewestTest {
+class DeltaDebuggerTest {
     private static final List<Integer> FORTY =
             IntStream.rangeClosed(1, 40).boxed().toList();
 
@@ -19,7 +19,7 @@ class FewestTest {
     void whatIsNeededIsFoundWhereverItStands() {
         for (Set<Integer> needed :
                 List.of(Set.of(1), Set.of(40), Set.of(3, 17, 38), Set.of(20, 21), Set.<Integer>of())) {
-            Fewest fewest = Fewest.of(FORTY, kept -> kept.containsAll(needed), 1_000);
+            DeltaDebugger fewest = DeltaDebugger.of(FORTY, kept -> kept.containsAll(needed), 1_000);
             assertThat(Set.copyOf(fewest.left())).isEqualTo(needed);
             assertThat(fewest.isMinimal()).isTrue();
             assertThat(fewest.tries()).isLessThan(80);
@@ -39,7 +39,7 @@ class FewestTest {
             if (!fails.test(Set.copyOf(FORTY))) {
                 continue;
             }
-            Fewest fewest = Fewest.of(FORTY, fails, 10_000);
+            DeltaDebugger fewest = DeltaDebugger.of(FORTY, fails, 10_000);
             assertThat(fails.test(Set.copyOf(fewest.left()))).isTrue();
             for (int number : fewest.left()) {
                 Set<Integer> without = new HashSet<>(fewest.left());
@@ -58,7 +58,7 @@ class FewestTest {
     @Test
     void triesHaveAnEndAndWhatIsLeftThenFailsAsWell() {
         Set<Integer> needed = Set.of(5, 25);
-        Fewest fewest = Fewest.of(FORTY, kept -> kept.containsAll(needed), 6);
+        DeltaDebugger fewest = DeltaDebugger.of(FORTY, kept -> kept.containsAll(needed), 6);
         assertThat(fewest.tries()).isEqualTo(6);
         assertThat(fewest.isMinimal()).isFalse();
         assertThat(fewest.left()).containsAll(needed).hasSizeLessThan(40);

@@ -9,7 +9,7 @@ import java.util.random.RandomGenerator;
  * @param random the seed's
  * @param electionMs shortest election timeout of those who are going to suffer
  */
-public record Dice(RandomGenerator random, int electionMs) {
+public record SwarmRandom(RandomGenerator random, int electionMs) {
     /** The election timeout that {@link #times} are written down for. */
     private static final int USUAL_ELECTION_MS = 300;
 

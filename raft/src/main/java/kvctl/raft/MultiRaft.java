@@ -22,7 +22,7 @@ import kvctl.raft.Ready.Outgoing;
  * node between any two of these calls. Not thread-safe: one loop owns it (HAZARDS R17). Any exception is fatal for the
  * node (R18, D8).
  */
-public final class Turn {
+public final class MultiRaft {
     /** Of all groups together: each keeps in memory what had gathered there when it was opened (HAZARDS A1). */
     private static final int MOST_SNAPSHOTS = 4;
 
@@ -32,7 +32,7 @@ public final class Turn {
     private final TreeMap<Integer, Replica> replicas = new TreeMap<>();
     private final List<Store.Save> saves = new ArrayList<>();
 
-    public Turn(int nodeId, Store store, Outbox outbox) {
+    public MultiRaft(int nodeId, Store store, Outbox outbox) {
         this.nodeId = nodeId;
         this.store = store;
         this.outbox = outbox;
@@ -44,7 +44,13 @@ public final class Turn {
     }
 
     /** As above. @param lot may be that of other groups, too */
-    public void add(int groupId, RaftConfig config, StateMachine machine, RandomGenerator random, Lot lot, long nowMs) {
+    public void add(
+            int groupId,
+            RaftConfig config,
+            StateMachine machine,
+            RandomGenerator random,
+            ElectionJitter lot,
+            long nowMs) {
         Invariant.check(config.nodeId() == nodeId, "a replica of this node", config.nodeId(), nodeId);
         Store.Restored restored = store.restore(groupId);
         boolean began = config.voters().contains(nodeId);
@@ -73,10 +79,10 @@ public final class Turn {
     }
 
     /** The waiter hears when the command is applied, or why not. */
-    public void propose(int groupId, byte[] command, Waiter waiter) {
+    public void propose(int groupId, byte[] command, CompletionCallback waiter) {
         Replica replica = replicas.get(groupId);
         if (replica == null) {
-            waiter.failed(Waiter.Failure.NOT_LEADER);
+            waiter.failed(CompletionCallback.Failure.NOT_LEADER);
         } else {
             replica.propose(command, waiter);
         }
@@ -87,30 +93,30 @@ public final class Turn {
      * is replicated and applied like any other, unless another leader comes that does not have it. A leader that is too new
      * to know all that was decided before it answers as after {@link #propose}.
      */
-    public void accept(int groupId, byte[] command, Waiter waiter) {
+    public void accept(int groupId, byte[] command, CompletionCallback waiter) {
         Replica replica = replicas.get(groupId);
         if (replica == null) {
-            waiter.failed(Waiter.Failure.NOT_LEADER);
+            waiter.failed(CompletionCallback.Failure.NOT_LEADER);
         } else {
             replica.accept(command, waiter);
         }
     }
 
     /** The waiter hears when the group's state machine may be read for a linearizable answer, or why not. */
-    public void read(int groupId, Waiter waiter) {
+    public void read(int groupId, CompletionCallback waiter) {
         Replica replica = replicas.get(groupId);
         if (replica == null) {
-            waiter.failed(Waiter.Failure.NOT_LEADER);
+            waiter.failed(CompletionCallback.Failure.NOT_LEADER);
         } else {
             replica.reads.atLeader(waiter);
         }
     }
 
     /** As {@link #read}, but a replica that follows answers, too: it asks its leader how far it must have applied. */
-    public void readHere(int groupId, Waiter waiter) {
+    public void readHere(int groupId, CompletionCallback waiter) {
         Replica replica = replicas.get(groupId);
         if (replica == null) {
-            waiter.failed(Waiter.Failure.TOO_OLD);
+            waiter.failed(CompletionCallback.Failure.TOO_OLD);
         } else {
             replica.readHere(waiter);
         }
@@ -118,18 +124,18 @@ public final class Turn {
 
     /**
      * As {@link #read}, but nobody is asked: a majority has heard this leader so lately that it can't have voted for another
-     * one, if no clock runs {@value Recency#CLOCK_DRIFT_PERCENT} % slower than another (HAZARDS C6).
+     * one, if no clock runs {@value ReadFreshness#CLOCK_DRIFT_PERCENT} % slower than another (HAZARDS C6).
      *
      * @param nowMs read after this request had come, since the process may have stood still in between (HAZARDS C7)
      * @return false if that is not so: nothing was done
      */
-    public boolean readUnderLease(int groupId, Waiter waiter, long nowMs) {
+    public boolean readUnderLease(int groupId, CompletionCallback waiter, long nowMs) {
         Replica replica = replicas.get(groupId);
         return replica != null && replica.reads.underLease(waiter, nowMs);
     }
 
     /** How current the group's state machine is; null if there is none here. */
-    public Recency recency(int groupId, long nowMs) {
+    public ReadFreshness recency(int groupId, long nowMs) {
         Replica replica = replicas.get(groupId);
         return replica == null ? null : replica.reads.recency(nowMs);
     }
@@ -192,17 +198,17 @@ public final class Turn {
      * @param change makes the next members out of those in force, as in {@code members -> members.removing(3)}
      * @throws IllegalArgumentException if that can't be done to them; the message says why
      */
-    public void change(int groupId, UnaryOperator<Members> change, Waiter waiter, long nowMs) {
+    public void change(int groupId, UnaryOperator<Members> change, CompletionCallback waiter, long nowMs) {
         Replica replica = replicas.get(groupId);
         if (replica == null) {
-            waiter.failed(Waiter.Failure.NOT_LEADER);
+            waiter.failed(CompletionCallback.Failure.NOT_LEADER);
         } else {
             replica.change(change, waiter, nowMs);
         }
     }
 
     /** What {@link #change} would put at risk, for a person to decide. Empty unless this node leads the group. */
-    public Set<Risk> risks(int groupId, UnaryOperator<Members> change, long nowMs) {
+    public Set<MembershipRisk> risks(int groupId, UnaryOperator<Members> change, long nowMs) {
         Replica replica = replicas.get(groupId);
         return replica == null ? Set.of() : replica.risks(change, nowMs);
     }

@@ -3,7 +3,7 @@ package kvctl.raft;
 import java.util.random.RandomGenerator;
 
 /** How long a replica waits for a leader before it stands for election (paper §5.2). */
-public interface Lot {
+public interface ElectionJitter {
     /** @param most exclusive */
     int draw(int least, int most);
 
@@ -15,8 +15,8 @@ public interface Lot {
      * their leader together, and these get the same one again. Where all nodes share a machine, one that leads all groups does the
      * work of several with half the processor time, since there is more to do in each of its turns.
      */
-    static Lot shared(RandomGenerator random) {
-        return new Lot() {
+    static ElectionJitter shared(RandomGenerator random) {
+        return new ElectionJitter() {
             private double share = random.nextDouble();
 
             @Override

@@ -9,7 +9,7 @@ package kvctl.raft;
  * @param ageMs everything that was acknowledged so long ago is in the state; {@link Long#MAX_VALUE}: unknown
  * @param isWhole false: the state lacks what may have been read here before the node was started (HAZARDS C4)
  */
-public record Recency(long heardMs, long ageMs, boolean isWhole) {
+public record ReadFreshness(long heardMs, long ageMs, boolean isWhole) {
     /** By how much the rates of two nodes' clocks may differ. */
     public static final int CLOCK_DRIFT_PERCENT = 10;
 

@@ -3,7 +3,7 @@ package kvctl.raft;
 import java.util.TreeSet;
 
 /** Answers to a candidate's question, whether a vote or a pre-vote. Exists only while the replica is a candidate. */
-final class Ballot {
+final class VoteTally {
     private final TreeSet<Integer> granted = new TreeSet<>();
     private final TreeSet<Integer> refused = new TreeSet<>();
 

@@ -11,7 +11,7 @@ import java.util.TreeMap;
  * All that {@link Chaos} did in a run, and when: enough to do it again, at the same times and to the same nodes, without some
  * of it. What was done is numbered from 1 on, in the order of time.
  */
-public final class Timetable {
+public final class FaultSchedule {
     /** {@link Row#atUs} of what holds from the beginning to the end. */
     public static final long ALWAYS = -1;
 

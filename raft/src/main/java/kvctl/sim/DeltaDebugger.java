@@ -13,7 +13,7 @@ import java.util.function.Predicate;
  * @param tries sets that were tried
  * @param isMinimal without any single one of {@code left} nothing fails; false if the tries came to their end before
  */
-public record Fewest(List<Integer> left, int tries, boolean isMinimal) {
+public record DeltaDebugger(List<Integer> left, int tries, boolean isMinimal) {
     /**
      * Tries.
      *
@@ -21,7 +21,7 @@ public record Fewest(List<Integer> left, int tries, boolean isMinimal) {
      * @param fails the same answer for the same set
      * @param triesMax at least 1
      */
-    public static Fewest of(List<Integer> all, Predicate<Set<Integer>> fails, int triesMax) {
+    public static DeltaDebugger of(List<Integer> all, Predicate<Set<Integer>> fails, int triesMax) {
         List<Integer> left = List.copyOf(all);
         Set<List<Integer>> passed = new HashSet<>();
         int tries = 0;
@@ -35,7 +35,7 @@ public record Fewest(List<Integer> left, int tries, boolean isMinimal) {
                 if (passed.contains(fewer)) {
                     from += size;
                 } else if (tries == triesMax) {
-                    return new Fewest(left, tries, false);
+                    return new DeltaDebugger(left, tries, false);
                 } else {
                     tries++;
                     if (fails.test(Set.copyOf(fewer))) {
@@ -49,6 +49,6 @@ public record Fewest(List<Integer> left, int tries, boolean isMinimal) {
             }
             size = size == 1 ? fewerNow ? 1 : 0 : Math.min(size, left.size()) / 2;
         }
-        return new Fewest(left, tries, true);
+        return new DeltaDebugger(left, tries, true);
     }
 }

@@ -9,7 +9,7 @@ import java.util.Set;
  * forgetful (HAZARDS D4), and one that was made anew on a node which had lost another (D11). They copy, and are part
  * of no majority.
  */
-final class Standing {
+final class VoterEligibility {
     private final RaftLog log;
     private final Members.Member self;
     private boolean forgetful;
@@ -19,7 +19,7 @@ final class Standing {
     /** What a forgetful replica must hold: the last index of this term's leader at first contact; -1 before it. */
     private long catchUpIndex = -1;
 
-    Standing(RaftLog log, Members.Member self, boolean forgetful) {
+    VoterEligibility(RaftLog log, Members.Member self, boolean forgetful) {
         this.log = log;
         this.self = self;
         this.forgetful = forgetful;

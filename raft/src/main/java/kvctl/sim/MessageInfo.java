@@ -5,11 +5,11 @@ import kvctl.raft.Entry;
 import kvctl.raft.Message;
 
 /** What simulated links know of a message: its size, a digest of its content, and a line for people. */
-final class Wire {
+final class MessageInfo {
     /** Frame, group, sender and fixed fields: about what the real codec needs. */
     private static final int HEADER_BYTES = 48;
 
-    private Wire() {}
+    private MessageInfo() {}
 
     static long sizeBytes(Message message) {
         if (message instanceof Message.AppendEntries append) {

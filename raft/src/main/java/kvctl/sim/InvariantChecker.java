@@ -19,7 +19,7 @@ import kvctl.raft.RaftStatus;
  * <p>Log matching is checked by induction: an entry is known by (index, term); it has one content and one predecessor,
  * wherever it appears. Equal ends of two logs then mean equal logs.
  */
-final class Checks {
+final class InvariantChecker {
     /** What is known of the entry at one (index, term). */
     private static final class Known {
         final Entry entry;
@@ -61,7 +61,7 @@ final class Checks {
 
     private final MemberChecks members = new MemberChecks();
     private final TreeMap<Integer, Seen> seen = new TreeMap<>();
-    private final Answers answers = new Answers();
+    private final ClientResultChecker answers = new ClientResultChecker();
     /** By index: term of the committed entry, and the hash of the state after it. */
     private long[] committedTerms = new long[64];
 
@@ -69,13 +69,13 @@ final class Checks {
     private long committed;
     private long applied;
 
-    Checks(int groupId, Map<Integer, SimDisk> disks, long logBytesMax) {
+    InvariantChecker(int groupId, Map<Integer, SimDisk> disks, long logBytesMax) {
         this.groupId = groupId;
         this.disks = disks;
         this.logBytesMax = logBytesMax;
     }
 
-    Answers answers() {
+    ClientResultChecker answers() {
         return answers;
     }
 
@@ -129,7 +129,7 @@ final class Checks {
                 members.seen(entry);
             } else if (!first.entry.equals(entry) || first.prevTerm != previous) {
                 require(
-                        first.prevTerm == previous && Wire.digest(first.entry) == Wire.digest(entry),
+                        first.prevTerm == previous && MessageInfo.digest(first.entry) == MessageInfo.digest(entry),
                         Property.LOG_MATCHING,
                         "entry %s behind term %d, and elsewhere %s behind term %d",
                         entry,
@@ -192,7 +192,7 @@ final class Checks {
         SimDisk disk = disks.get(from);
         DiskImage.Group durable = disk.durable(groupId);
         if (disk.forgetful(groupId) && promises(message)) {
-            throw broken(Property.FORGETFUL_ABSTAINS, "S%d sends %s", from, Wire.text(message));
+            throw broken(Property.FORGETFUL_ABSTAINS, "S%d sends %s", from, MessageInfo.text(message));
         }
         if (message instanceof Message.AppendEntries append) {
             leads(from, append.term());
@@ -211,7 +211,7 @@ final class Checks {
                     from,
                     durable.hardState.currentTerm(),
                     durable.lastIndex(),
-                    Wire.text(message));
+                    MessageInfo.text(message));
         }
         if (message instanceof Message.RequestVote request) {
             voted(from, durable.hardState, request.term(), from);

@@ -6,15 +6,15 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import kvctl.raft.CompletionCallback;
 import kvctl.raft.Entry;
-import kvctl.raft.Recency;
-import kvctl.raft.Waiter;
+import kvctl.raft.ReadFreshness;
 
 /**
  * What the clients of one group were told, against what is applied. Commands begin with an id of eight bytes that is
  * used once.
  */
-final class Answers {
+final class ClientResultChecker {
     private final Map<Long, Long> appliedAt = new HashMap<>();
     private final Set<Long> neverToBeApplied = new HashSet<>();
     /** By time in us: highest index that was acknowledged by then. */
@@ -72,9 +72,9 @@ final class Answers {
         }
         long id = id(entry.command());
         Long before = appliedAt.put(id, entry.index());
-        Checks.require(
+        InvariantChecker.require(
                 before == null, Property.ANSWER_IS_TRUE, "command %d is at %d and at %d", id, before, entry.index());
-        Checks.require(
+        InvariantChecker.require(
                 !neverToBeApplied.contains(id),
                 Property.ANSWER_IS_TRUE,
                 "command %d at %d was said never to be applied",
@@ -90,7 +90,7 @@ final class Answers {
             acknowledgedAt.put(nowUs, index);
         }
         Long at = appliedAt.get(id(command));
-        Checks.require(
+        InvariantChecker.require(
                 at != null && at == index && SimMachine.reply(command).equals(reply),
                 Property.ANSWER_IS_TRUE,
                 "command %d is answered for index %d with %s, but was applied at %s",
@@ -100,13 +100,13 @@ final class Answers {
                 at);
     }
 
-    void failed(byte[] command, Waiter.Failure why) {
+    void failed(byte[] command, CompletionCallback.Failure why) {
         if (!why.definite()) {
             unknown++;
             return;
         }
         refused++;
-        Checks.require(
+        InvariantChecker.require(
                 !appliedAt.containsKey(id(command)),
                 Property.ANSWER_IS_TRUE,
                 "command %d failed with %s, but was applied",
@@ -118,7 +118,7 @@ final class Answers {
     /** A read that began when {@code before} was acknowledged is granted at {@code index}. */
     void read(long before, long index, long lastApplied) {
         reads++;
-        Checks.require(
+        InvariantChecker.require(
                 index >= before && lastApplied >= index,
                 Property.LINEARIZABLE_READ,
                 "read at index %d, applied %d, began when %d was acknowledged",
@@ -128,10 +128,10 @@ final class Answers {
     }
 
     /** What a replica says of its state, which may be read as it is (HAZARDS C4, C10). */
-    void looked(int nodeId, Recency recency, long lastApplied, long nowUs) {
+    void looked(int nodeId, ReadFreshness recency, long lastApplied, long nowUs) {
         if (recency.isWhole()) {
             Long before = shown.put(nodeId, lastApplied);
-            Checks.require(
+            InvariantChecker.require(
                     before == null || before <= lastApplied,
                     Property.AS_OLD_AS_SAID,
                     "S%d showed what it had applied up to %d, and now up to %d",
@@ -141,7 +141,7 @@ final class Answers {
         }
         if (recency.ageMs() < nowUs / 1000) {
             Map.Entry<Long, Long> then = acknowledgedAt.floorEntry(nowUs - recency.ageMs() * 1000);
-            Checks.require(
+            InvariantChecker.require(
                     then == null || then.getValue() <= lastApplied,
                     Property.AS_OLD_AS_SAID,
                     "S%d has applied %d and says that this is no older than %d ms, when %d was acknowledged",
