@@ -14,7 +14,7 @@ import kvctl.cli.core.syntax.Copied;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.core.syntax.Unseen;
 import kvctl.cli.core.syntax.Words;
-import kvctl.text.OddCharacter;
+import kvctl.text.Confusables;
 import kvctl.text.UserException;
 import picocli.CommandLine;
 import picocli.CommandLine.MissingParameterException;
@@ -228,7 +228,7 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
     }
 
     private static String odd(String word) {
-        String odd = OddCharacter.firstIn(word);
+        String odd = Confusables.firstIn(word);
         return odd == null ? "" : " with " + odd;
     }
 

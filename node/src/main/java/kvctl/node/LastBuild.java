@@ -7,8 +7,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import kvctl.protocol.Build;
 import kvctl.storage.StorageException;
+import kvctl.text.AtomicFile;
 import kvctl.text.FileError;
-import kvctl.text.SmallFile;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,7 +58,7 @@ final class LastBuild {
     void record() {
         try {
             if (!name.equals(Build.THIS.name())) {
-                SmallFile.replace(file, Build.THIS.name() + "\n");
+                AtomicFile.replace(file, Build.THIS.name() + "\n");
             }
         } catch (IOException e) {
             LOG.warn("can't write {}: {}", file, FileError.why(e));

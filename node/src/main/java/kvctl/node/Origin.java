@@ -5,7 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import kvctl.node.topology.Topology;
-import kvctl.text.SmallFile;
+import kvctl.text.AtomicFile;
 
 /**
  * The cluster that a node's data was made for: shards, the members of every group, and where it is kept. A small file
@@ -122,11 +122,11 @@ final class Origin {
     }
 
     private void write(Path path) throws IOException {
-        SmallFile.replaceDurably(path, text.getBytes(StandardCharsets.UTF_8), file.resolveSibling("origin.new"));
+        AtomicFile.replaceDurably(path, text.getBytes(StandardCharsets.UTF_8), file.resolveSibling("origin.new"));
         try {
             // The whole way up may have been made just now (HAZARDS D9).
             for (Path above = file.getParent().getParent(); above != null; above = above.getParent()) {
-                SmallFile.sync(above);
+                AtomicFile.sync(above);
             }
         } catch (IOException e) {
             // It can't be written, so what is in it was not made by us: somebody else's folder, or the root of a Mac.

@@ -23,10 +23,10 @@ final class Edn {
         }
     }
 
-    private final Text text;
+    private final SourceReader text;
     private int depth;
 
-    Edn(Text text) {
+    Edn(SourceReader text) {
         this.text = text;
     }
 
@@ -40,7 +40,7 @@ final class Edn {
                 text.next();
                 text.next();
                 form();
-            } else if (c == ',' || c != Text.END && Character.isWhitespace(c)) {
+            } else if (c == ',' || c != SourceReader.END && Character.isWhitespace(c)) {
                 text.next();
             } else {
                 return c;
@@ -54,7 +54,7 @@ final class Edn {
             throw text.error("more than " + DEPTH_MAX + " nested forms");
         }
         Object form = switch (c) {
-            case Text.END -> throw text.error("the text ends within a form");
+            case SourceReader.END -> throw text.error("the text ends within a form");
             case '"' -> text.quoted();
             case '[' -> list(']');
             case '(' -> list(')');
@@ -73,7 +73,7 @@ final class Edn {
         text.next();
         List<Object> items = new ArrayList<>();
         for (int c = skip(); c != close; c = skip()) {
-            if (c == Text.END) {
+            if (c == SourceReader.END) {
                 throw new HistoryFormatException(line, column, "this is never closed by '" + close + "'");
             }
             items.add(form());

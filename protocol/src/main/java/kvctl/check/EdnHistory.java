@@ -12,19 +12,19 @@ import java.util.Map;
 final class EdnHistory {
     private EdnHistory() {}
 
-    static HistoryFormat.Reading read(List<Text> texts) throws IOException {
+    static HistoryFormat.Reading read(List<SourceReader> texts) throws IOException {
         List<Event> events = new ArrayList<>();
-        for (Text text : texts) {
+        for (SourceReader text : texts) {
             read(text, events);
         }
         return EventHistory.of(events);
     }
 
-    private static void read(Text text, List<Event> events) throws IOException {
+    private static void read(SourceReader text, List<Event> events) throws IOException {
         Edn edn = new Edn(text);
         boolean inOne = false;
         boolean isClosed = false;
-        for (int c = edn.skip(); c != Text.END && !(isClosed && "[({#".indexOf(c) < 0); c = edn.skip()) {
+        for (int c = edn.skip(); c != SourceReader.END && !(isClosed && "[({#".indexOf(c) < 0); c = edn.skip()) {
             boolean opens = !inOne && (c == '[' || c == '(');
             boolean closes = inOne && (c == ']' || c == ')');
             if (opens || closes) {
@@ -164,7 +164,7 @@ final class EdnHistory {
                 return "nil";
             }
             boolean number = text.length() <= 18 && text.matches("0|-?[1-9][0-9]*");
-            return number ? text : Text.quote(text);
+            return number ? text : SourceReader.quote(text);
         }
     }
 }

@@ -10,7 +10,7 @@ import java.util.Set;
 /**
  * Makes a history of events that begin ({@code invoke}) or end ({@code ok}, {@code fail}, {@code info}) an operation of a
  * process: {@code read}, {@code write}, {@code cas}, {@code append} or {@code delete} of a register. The key is in
- * {@code key}, or in the value ({@link Shape}), or there is one register only. Events of the nemesis are passed over.
+ * {@code key}, or in the value ({@link ValueLayout}), or there is one register only. Events of the nemesis are passed over.
  * {@link EventOrder} has the times.
  *
  * <p>Of our own, and unknown to others: {@code expected-version} of a cas, {@code version} in the answer; a {@code fail} with
@@ -29,7 +29,7 @@ final class EventHistory {
     private final Map<Object, Integer> processes = new HashMap<>();
     private final Map<Integer, Begun> underWay = new LinkedHashMap<>();
     private final List<Operation> operations = new ArrayList<>();
-    private Shape shape;
+    private ValueLayout shape;
 
     /** Versions in values tell the order of the writes; not if a delete lets them begin again, as in etcd. */
     private boolean counts;
@@ -41,7 +41,7 @@ final class EventHistory {
         EventOrder order = EventOrder.of(withoutNemesis(all));
         history.events = order.events();
         history.numberProcesses();
-        history.shape = Shape.of(history.events);
+        history.shape = ValueLayout.of(history.events);
         history.counts = history.shape.versioned();
         for (int i = 0; history.counts && i < history.events.size(); i++) {
             history.counts = kind(history.events.get(i)) != Operation.Kind.DELETE;
@@ -118,7 +118,7 @@ final class EventHistory {
     }
 
     private Operation ok(Call call, Event event, long nowNs) throws HistoryFormatException {
-        Shape.Parts parts = shape.parts(event, call.kind());
+        ValueLayout.Parts parts = shape.parts(event, call.kind());
         long version = event.version("version");
         if (counts && parts.version() instanceof Long told) {
             version = told;
@@ -132,7 +132,7 @@ final class EventHistory {
 
     private Call call(Event event, int process, long nowNs) throws HistoryFormatException {
         Operation.Kind kind = kind(event);
-        Shape.Parts parts = shape.parts(event, kind);
+        ValueLayout.Parts parts = shape.parts(event, kind);
         if (shape.keyed() && parts.key() == null) {
             throw event.error("its :value has no key, unlike those of other events: [key value]");
         }

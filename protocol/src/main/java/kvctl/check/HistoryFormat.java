@@ -5,7 +5,7 @@ import java.io.InputStream;
 import java.io.Reader;
 import java.util.ArrayList;
 import java.util.List;
-import kvctl.text.SavedText;
+import kvctl.text.TextDecoder;
 
 /** How a history is written down; {@code protocol/README.md} has both forms. Stateless. */
 public enum HistoryFormat {
@@ -46,7 +46,7 @@ public enum HistoryFormat {
      * @throws HistoryFormatException if it is none, with line and column
      */
     public static History read(Reader reader) throws IOException {
-        return read(List.of(new Text(reader))).history();
+        return read(List.of(new SourceReader(reader))).history();
     }
 
     /** As {@link #read(Reader)}, from a file's bytes: UTF-8, or UTF-16 as Windows saves it. */
@@ -56,35 +56,35 @@ public enum HistoryFormat {
 
     /** As {@link #read(InputStream)}, from files of one form that make one history, such as one of each client. */
     public static Reading readAll(List<? extends InputStream> files) throws IOException {
-        List<Text> texts = new ArrayList<>();
+        List<SourceReader> texts = new ArrayList<>();
         for (InputStream file : files) {
-            texts.add(new Text(new SavedText(file), texts.size()));
+            texts.add(new SourceReader(new TextDecoder(file), texts.size()));
         }
         try {
             return read(texts);
         } catch (HistoryFormatException e) {
             throw e.in(lastBegun(texts));
-        } catch (SavedText.Unreadable e) {
+        } catch (TextDecoder.Unreadable e) {
             throw new HistoryFormatException(e.line(), e.column(), e.getMessage()).in(lastBegun(texts));
         }
     }
 
-    private static int lastBegun(List<Text> texts) {
+    private static int lastBegun(List<SourceReader> texts) {
         int last = 0;
-        for (Text text : texts) {
+        for (SourceReader text : texts) {
             last = text.isBegun() ? text.source() : last;
         }
         return last;
     }
 
-    private static Reading read(List<Text> texts) throws IOException {
-        Text text = texts.get(0);
+    private static Reading read(List<SourceReader> texts) throws IOException {
+        SourceReader text = texts.get(0);
         if (text.peek() == '\ufeff') {
             text.next();
         }
-        new JsonForm(text).skip(); // Blanks and fences are the same in all forms.
-        if (GoPrint.isNext(text)) {
-            return GoPrint.read(texts);
+        new JsonReader(text).skip(); // Blanks and fences are the same in all forms.
+        if (GoStructParser.isNext(text)) {
+            return GoStructParser.read(texts);
         }
         int ahead = text.peek() == '[' ? blank(text, 1) : 0;
         boolean object = text.peek(ahead) == '{';
@@ -93,14 +93,14 @@ public enum HistoryFormat {
             return JsonHistory.read(texts);
         }
         boolean isComment = text.peek() == '#' && Character.isWhitespace(text.peek(1));
-        boolean isForm = text.peek() == Text.END || FORMS.indexOf(text.peek()) >= 0 && !isComment;
+        boolean isForm = text.peek() == SourceReader.END || FORMS.indexOf(text.peek()) >= 0 && !isComment;
         return isForm ? EdnHistory.read(texts) : TableHistory.read(texts);
     }
 
     /** The next place ahead with something in it. */
-    private static int blank(Text text, int from) throws IOException {
+    private static int blank(SourceReader text, int from) throws IOException {
         int ahead = from;
-        while (ahead < AHEAD_MAX && text.peek(ahead) != Text.END && Character.isWhitespace(text.peek(ahead))) {
+        while (ahead < AHEAD_MAX && text.peek(ahead) != SourceReader.END && Character.isWhitespace(text.peek(ahead))) {
             ahead++;
         }
         return ahead;

@@ -1,7 +1,7 @@
 package kvctl.check;
 
 import java.io.IOException;
-import kvctl.text.OddCharacter;
+import kvctl.text.Confusables;
 
 /** A text is not a history. The message is one line for a human, with line and column from 1. */
 public final class HistoryFormatException extends IOException {
@@ -26,8 +26,8 @@ public final class HistoryFormatException extends IOException {
 
     /** Or a message may contradict what one sees. */
     private static String remark(String message) {
-        int odd = OddCharacter.indexIn(message);
+        int odd = Confusables.indexIn(message);
         boolean isTold = odd < 0 || message.contains("U+");
-        return isTold ? "" : "; there is " + OddCharacter.called(message.charAt(odd)) + " in it";
+        return isTold ? "" : "; there is " + Confusables.called(message.charAt(odd)) + " in it";
     }
 }

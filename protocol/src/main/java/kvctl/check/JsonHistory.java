@@ -7,7 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import kvctl.text.OddCharacter;
+import kvctl.text.Confusables;
 
 /**
  * Histories in JSON. Our own form has everything: an object for each operation, usually one a line, whose fields are named as
@@ -40,11 +40,11 @@ final class JsonHistory {
     }
 
     /** Reads objects, one after the other or in arrays: all operations, or all events as Jepsen has them. */
-    static HistoryFormat.Reading read(List<Text> texts) throws IOException {
+    static HistoryFormat.Reading read(List<SourceReader> texts) throws IOException {
         List<Operation> operations = new ArrayList<>();
         List<Event> events = new ArrayList<>();
         PorcupineHistory porcupine = new PorcupineHistory();
-        for (Text text : texts) {
+        for (SourceReader text : texts) {
             read(text, operations, events, porcupine);
         }
         if (!porcupine.isEmpty()) {
@@ -55,12 +55,13 @@ final class JsonHistory {
                 : EventHistory.of(events);
     }
 
-    private static void read(Text text, List<Operation> operations, List<Event> events, PorcupineHistory porcupine)
+    private static void read(
+            SourceReader text, List<Operation> operations, List<Event> events, PorcupineHistory porcupine)
             throws IOException {
-        JsonForm json = new JsonForm(text);
+        JsonReader json = new JsonReader(text);
         boolean inOne = false;
         boolean isClosed = false;
-        for (int c = json.skip(); c != Text.END && !(isClosed && c != '[' && c != '{'); c = json.skip()) {
+        for (int c = json.skip(); c != SourceReader.END && !(isClosed && c != '[' && c != '{'); c = json.skip()) {
             boolean opens = !inOne && c == '[';
             boolean closes = inOne && c == ']';
             if (opens || closes) {
@@ -71,7 +72,7 @@ final class JsonHistory {
             }
             int line = text.line();
             int column = text.column();
-            Map<String, JsonForm.Field> fields = json.object();
+            Map<String, JsonReader.Field> fields = json.object();
             refuseOddNames(fields);
             boolean isFirst = operations.isEmpty() && events.isEmpty();
             if (!porcupine.isEmpty() || isFirst && PorcupineHistory.isOperation(fields.keySet())) {
@@ -92,19 +93,19 @@ final class JsonHistory {
     }
 
     /** A key or value that is passed over because of its field's name would change the verdict. */
-    private static void refuseOddNames(Map<String, JsonForm.Field> fields) throws HistoryFormatException {
-        for (Map.Entry<String, JsonForm.Field> field : fields.entrySet()) {
-            int odd = OddCharacter.indexIn(field.getKey());
+    private static void refuseOddNames(Map<String, JsonReader.Field> fields) throws HistoryFormatException {
+        for (Map.Entry<String, JsonReader.Field> field : fields.entrySet()) {
+            int odd = Confusables.indexIn(field.getKey());
             if (odd >= 0) {
                 throw new HistoryFormatException(
                         field.getValue().line(),
                         field.getValue().column() + 1 + odd,
-                        OddCharacter.advice(field.getKey().charAt(odd)));
+                        Confusables.advice(field.getKey().charAt(odd)));
             }
         }
     }
 
-    private static Event event(Map<String, JsonForm.Field> fields, int line, int column, int source) {
+    private static Event event(Map<String, JsonReader.Field> fields, int line, int column, int source) {
         Map<String, Object> event = new LinkedHashMap<>();
         fields.forEach((name, field) -> event.put(Event.name(name), field.value()));
         if (event.get("process") instanceof String process && process.matches("[0-9]{1,9}")) {
@@ -113,10 +114,10 @@ final class JsonHistory {
         return Event.of(event, line, column, source);
     }
 
-    private static Map<String, Object> plain(Map<String, JsonForm.Field> fields) throws HistoryFormatException {
+    private static Map<String, Object> plain(Map<String, JsonReader.Field> fields) throws HistoryFormatException {
         Map<String, Object> plain = new LinkedHashMap<>();
-        for (Map.Entry<String, JsonForm.Field> entry : fields.entrySet()) {
-            JsonForm.Field field = entry.getValue();
+        for (Map.Entry<String, JsonReader.Field> entry : fields.entrySet()) {
+            JsonReader.Field field = entry.getValue();
             if (!FIELDS.contains(entry.getKey())) {
                 throw new HistoryFormatException(
                         field.line(),
@@ -126,7 +127,7 @@ final class JsonHistory {
             Object value = field.value();
             if (value != null && !(value instanceof String || value instanceof Long || value instanceof Boolean)) {
                 String shown = value instanceof Edn.Word ? "'" + value + "'" : value instanceof List ? "'['" : "'{'";
-                throw JsonForm.unexpected(field.valueLine(), field.valueColumn(), shown);
+                throw JsonReader.unexpected(field.valueLine(), field.valueColumn(), shown);
             }
             plain.put(entry.getKey(), value);
         }
@@ -259,7 +260,7 @@ final class JsonHistory {
 
     private static void string(Appendable out, String name, String value) throws IOException {
         if (value != null) {
-            out.append(",\"").append(name).append("\":").append(Text.quote(value));
+            out.append(",\"").append(name).append("\":").append(SourceReader.quote(value));
         }
     }
 

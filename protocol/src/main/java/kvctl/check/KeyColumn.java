@@ -25,7 +25,7 @@ final class KeyColumn {
         Map<Said, TableHistory.Row> first = new EnumMap<>(Said.class);
         boolean hasRoom = false;
         for (TableHistory.Row row : rows) {
-            List<String> cells = Cells.of(row.text(), ' ');
+            List<String> cells = TableTokenizer.of(row.text(), ' ');
             hasRoom |= cells.size() > CELLS_BEFORE + 1;
             first.putIfAbsent(said(cells), row);
         }
@@ -54,13 +54,17 @@ final class KeyColumn {
         }
         List<String> given = cells.subList(CELLS_BEFORE, cells.size());
         boolean asks = kind == Operation.Kind.GET || kind == Operation.Kind.DELETE;
-        if (given.isEmpty() || Cells.isForm(given.get(0)) || asks && Cells.isNothing(Cells.unquoted(given.get(0)))) {
+        if (given.isEmpty()
+                || TableTokenizer.isForm(given.get(0))
+                || asks && TableTokenizer.isNothing(TableTokenizer.unquoted(given.get(0)))) {
             return Said.NO_KEY;
         } else if (given.size() == 1) {
             return asks ? Said.KEY : Said.NO_KEY;
         } else if (asks) {
-            return given.size() == 2 && Cells.isNothing(Cells.unquoted(given.get(1))) ? Said.KEY : Said.UNCLEAR;
+            return given.size() == 2 && TableTokenizer.isNothing(TableTokenizer.unquoted(given.get(1)))
+                    ? Said.KEY
+                    : Said.UNCLEAR;
         }
-        return kind == Operation.Kind.CAS && Cells.isForm(given.get(1)) ? Said.KEY : Said.NOTHING;
+        return kind == Operation.Kind.CAS && TableTokenizer.isForm(given.get(1)) ? Said.KEY : Said.NOTHING;
     }
 }

@@ -57,11 +57,11 @@ public final class Linearizability {
     }
 
     private static Verdict decide(String key, List<Operation> operations, Budget budget, Tally tally) {
-        if (Witness.explains(operations)) {
+        if (LogOrderChecker.explains(operations)) {
             tally.byWitness++;
             return Verdict.OK;
         }
-        Verdict quick = Versioned.check(key, operations);
+        Verdict quick = VersionOrderChecker.check(key, operations);
         if (quick != null) {
             tally.byVersions++;
             return quick;
@@ -72,8 +72,8 @@ public final class Linearizability {
 
     /** Looks for answers that no order explains, and then for an order, first one without the writes that nobody saw. */
     static Verdict search(String key, List<Operation> operations, Budget budget) {
-        List<Operation> cut = Observed.cut(operations);
-        Verdict impossible = LastWrite.check(key, cut);
+        List<Operation> cut = ObservedWrites.cut(operations);
+        Verdict impossible = StaleValueChecker.check(key, cut);
         if (impossible != null) {
             return impossible;
         }

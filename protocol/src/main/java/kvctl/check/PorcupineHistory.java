@@ -111,7 +111,7 @@ final class PorcupineHistory {
     private static Map<String, Object> plain(Map<?, ?> fields) {
         Map<String, Object> plain = new HashMap<>();
         fields.forEach((name, value) ->
-                plain.put(plain(name.toString()), value instanceof JsonForm.Field field ? field.value() : value));
+                plain.put(plain(name.toString()), value instanceof JsonReader.Field field ? field.value() : value));
         return plain;
     }
 

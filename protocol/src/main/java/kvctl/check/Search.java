@@ -50,9 +50,9 @@ final class Search {
     }
 
     /** An operation that was put next in the order, and what was before. */
-    private record Choice(Event event, Register state, Taken taken, int branch) {}
+    private record Choice(Event event, Register state, LinearizedSet taken, int branch) {}
 
-    private record Visited(Taken taken, Register state) {
+    private record Visited(LinearizedSet taken, Register state) {
         /** Roughly. */
         int bytes() {
             return STATE_BYTES
@@ -96,7 +96,7 @@ final class Search {
     Verdict run(Register first) {
         int answersLeft = link();
         Register state = first;
-        Taken taken = new Taken(optionalWords);
+        LinearizedSet taken = new LinearizedSet(optionalWords);
         Event at = head.next;
         int branch = 0;
         boolean amongOptional = false;
@@ -113,7 +113,7 @@ final class Search {
                     branch = 0;
                     continue;
                 }
-                Taken with = taken.with(at.id);
+                LinearizedSet with = taken.with(at.id);
                 Visited place = new Visited(with, after.get(branch));
                 if (!visited.add(place)) {
                     branch++;
@@ -151,7 +151,7 @@ final class Search {
         return Verdict.OK;
     }
 
-    private boolean follows(Event event, Taken taken) {
+    private boolean follows(Event event, LinearizedSet taken) {
         return writtenBefore[event.id] < 0 || taken.has(writtenBefore[event.id]);
     }
 

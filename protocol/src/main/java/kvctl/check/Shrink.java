@@ -24,7 +24,7 @@ final class Shrink {
     /** What stands behind each call that is left. */
     private final Map<Call, Operation> recorded = new IdentityHashMap<>();
 
-    /** Found by {@link LastWrite}. */
+    /** Found by {@link StaleValueChecker}. */
     private final boolean isPlain;
 
     private Register first = Register.INITIAL;
@@ -33,8 +33,8 @@ final class Shrink {
     Shrink(String key, List<Operation> operations, Budget budget) {
         this.key = key;
         operations.forEach(op -> recorded.put(op.call(), op));
-        this.window = new ArrayList<>(Observed.cut(operations));
-        this.isPlain = LastWrite.check(key, window) != null;
+        this.window = new ArrayList<>(ObservedWrites.cut(operations));
+        this.isPlain = StaleValueChecker.check(key, window) != null;
         long steps = Math.min(budget.stepsMax(), isPlain ? STEPS_PER_SHORT_TRY : STEPS_PER_TRY);
         this.budget = new Budget(steps, budget.bytesMax(), budget.expired());
     }
@@ -43,7 +43,8 @@ final class Shrink {
     static Verdict shrink(Verdict found, List<Operation> operations, Budget budget) {
         Shrink shrink = new Shrink(found.key(), operations, budget);
         shrink.cutEnd();
-        Verdict verdict = Versioned.check(found.key(), shrink.window); // Says it in fewer words than a search.
+        Verdict verdict =
+                VersionOrderChecker.check(found.key(), shrink.window); // Says it in fewer words than a search.
         shrink.cutBeginning();
         shrink.dropReaders();
         shrink.window.sort(Comparator.comparingLong(Operation::startNs));
@@ -91,7 +92,7 @@ final class Shrink {
             int middle = (low + high) >>> 1;
             List<Operation> cut = until(all, ends[middle]);
             boolean violated = isPlain
-                    ? LastWrite.check(key, Observed.cut(cut)) != null
+                    ? StaleValueChecker.check(key, ObservedWrites.cut(cut)) != null
                     : Linearizability.decide(key, cut, budget).kind() == Verdict.Kind.VIOLATED;
             if (violated) {
                 window = cut;

@@ -82,7 +82,7 @@ public final class Staleness {
         if (operations.stream().anyMatch(op -> op.done() && op.version() == Operation.NOT_TOLD)) {
             return Verdict.unknown(key, "stale reads can't be judged, because the answers have no versions");
         }
-        Verdict existed = Versioned.existed(key, operations);
+        Verdict existed = VersionOrderChecker.existed(key, operations);
         if (existed.kind() != Verdict.Kind.OK) {
             return existed;
         }

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import kvctl.text.OddCharacter;
+import kvctl.text.Confusables;
 
 /**
  * Histories with an event a line, as Jepsen's {@code history.txt} and its log have them: process, type, operation and value
@@ -53,11 +53,11 @@ final class TableHistory {
         }
     }
 
-    static HistoryFormat.Reading read(List<Text> texts) throws IOException {
+    static HistoryFormat.Reading read(List<SourceReader> texts) throws IOException {
         List<Row> rows = new ArrayList<>();
         List<Row> logged = new ArrayList<>();
-        for (Text text : texts) {
-            while (text.peek() != Text.END) {
+        for (SourceReader text : texts) {
+            while (text.peek() != SourceReader.END) {
                 int line = text.line();
                 int column = text.column();
                 String row = text.line(LINE_CHARS_MAX);
@@ -105,17 +105,17 @@ final class TableHistory {
     /** Looks how the first line is made that has enough cells. */
     private boolean begins(Row row) throws HistoryFormatException {
         separator = ' ';
-        boolean isSpaced = hasType(Cells.of(row.text, separator)); // Then a value may have commas.
+        boolean isSpaced = hasType(TableTokenizer.of(row.text, separator)); // Then a value may have commas.
         for (char candidate : new char[] {';', ',', '\t'}) {
-            List<String> cells = Cells.of(row.text, candidate);
+            List<String> cells = TableTokenizer.of(row.text, candidate);
             separator = cells.size() >= CELLS_MIN && (!isSpaced || hasType(cells)) ? candidate : separator;
         }
         List<String> names = names(row);
         named = areNamed(names);
         boolean isSplit = named || names.size() < CELLS_MIN && row.text.split(LOOKS_SPLIT).length >= CELLS_MIN;
-        int odd = isSplit ? OddCharacter.indexIn(row.text) : -1;
+        int odd = isSplit ? Confusables.indexIn(row.text) : -1;
         if (odd >= 0) {
-            throw new HistoryFormatException(row.line, row.column + odd, OddCharacter.advice(row.text.charAt(odd)))
+            throw new HistoryFormatException(row.line, row.column + odd, Confusables.advice(row.text.charAt(odd)))
                     .in(row.source);
         }
         if (names.size() >= CELLS_MIN) {
@@ -125,8 +125,8 @@ final class TableHistory {
     }
 
     private List<String> names(Row row) {
-        return Cells.of(row.text, separator).stream()
-                .map(cell -> Event.name(Cells.unquoted(cell)))
+        return TableTokenizer.of(row.text, separator).stream()
+                .map(cell -> Event.name(TableTokenizer.unquoted(cell)))
                 .toList();
     }
 
@@ -135,22 +135,23 @@ final class TableHistory {
     }
 
     private static boolean hasType(List<String> cells) {
-        return cells.size() >= CELLS_MIN && EventHistory.TYPES.contains(Event.plain(Cells.unquoted(cells.get(1))));
+        return cells.size() >= CELLS_MIN
+                && EventHistory.TYPES.contains(Event.plain(TableTokenizer.unquoted(cells.get(1))));
     }
 
     private Event event(Row row) throws IOException {
-        List<String> cells = Cells.of(row.text, separator);
+        List<String> cells = TableTokenizer.of(row.text, separator);
         if (separator == ' ' && OPEN.contains(columns.get(columns.size() - 1))) {
-            cells = Cells.atMost(columns.size(), row.text, cells);
+            cells = TableTokenizer.atMost(columns.size(), row.text, cells);
         }
         if (!row.isPlain()) {
             refuseOdd(row, cells);
         }
-        cells = Cells.unquotedIfAll(cells);
+        cells = TableTokenizer.unquotedIfAll(cells);
         int known = Math.min(cells.size(), columns.size());
         List<Object> values = new ArrayList<>(known);
         for (String cell : cells.subList(0, known)) {
-            values.add(Cells.value(cell));
+            values.add(TableTokenizer.value(cell));
         }
         Event event = new Event(columns, values, row.line, row.column, row.source);
         boolean called = event.word("type").equals("invoke");
@@ -168,9 +169,9 @@ final class TableHistory {
         for (int i = 0; i < Math.min(cells.size(), columns.size()); i++) {
             String cell = cells.get(i);
             from = row.text.indexOf(cell, from);
-            int odd = COUNTED.contains(columns.get(i)) ? Cells.oddOutsideOfQuotes(cell) : -1;
+            int odd = COUNTED.contains(columns.get(i)) ? TableTokenizer.oddOutsideOfQuotes(cell) : -1;
             if (odd >= 0) {
-                throw Text.odd(row.line, row.column + from + odd, cell.charAt(odd))
+                throw SourceReader.odd(row.line, row.column + from + odd, cell.charAt(odd))
                         .in(row.source);
             }
             from += cell.length();

@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
 import kvctl.check.TxnOperation.Answer;
 import kvctl.check.TxnOperation.Outcome;
 import kvctl.protocol.Txn;
-import kvctl.text.SavedText;
+import kvctl.text.TextDecoder;
 
 /** A {@link TxnHistory} as lines of JSON. Unknown fields are refused, as in {@link JsonHistory}. */
 final class TxnJson {
@@ -23,13 +23,13 @@ final class TxnJson {
 
     private final int line;
     private final int column;
-    private final Map<String, JsonForm.Field> fields;
+    private final Map<String, JsonReader.Field> fields;
 
     /** Reads the next object. */
-    private TxnJson(Text text, List<String> allowed) throws IOException {
+    private TxnJson(SourceReader text, List<String> allowed) throws IOException {
         line = text.line();
         column = text.column();
-        fields = new JsonForm(text).object();
+        fields = new JsonReader(text).object();
         for (String name : fields.keySet()) {
             if (!allowed.contains(name)) {
                 throw error("unknown field '" + name + "'; allowed are " + String.join(", ", allowed));
@@ -38,15 +38,15 @@ final class TxnJson {
     }
 
     static TxnHistory read(InputStream in) throws IOException {
-        Text text = new Text(new SavedText(in));
+        SourceReader text = new SourceReader(new TextDecoder(in));
         try {
             TxnHistory.Clocks clocks = new TxnJson(text, HEAD).clocks();
             List<TxnOperation> operations = new ArrayList<>();
-            while (new JsonForm(text).skip() != Text.END) {
+            while (new JsonReader(text).skip() != SourceReader.END) {
                 operations.add(new TxnJson(text, FIELDS).operation());
             }
             return new TxnHistory(operations, clocks);
-        } catch (SavedText.Unreadable e) {
+        } catch (TextDecoder.Unreadable e) {
             throw new HistoryFormatException(e.line(), e.column(), e.getMessage());
         }
     }
@@ -173,12 +173,12 @@ final class TxnJson {
         out.append("}\n");
         for (TxnOperation op : history.operations()) {
             out.append("{\"process\":" + op.process());
-            out.append(op.txn() == null ? ",\"get\":" + Text.quote(op.key()) : text(op.txn()));
+            out.append(op.txn() == null ? ",\"get\":" + SourceReader.quote(op.key()) : text(op.txn()));
             out.append(",\"startNs\":" + op.startNs());
             out.append(op.endNs() == Operation.OPEN ? "" : ",\"endNs\":" + op.endNs());
             Answer answer = op.answer();
-            out.append(",\"outcome\":" + Text.quote(word(answer.outcome())));
-            out.append(answer.value() == null ? "" : ",\"value\":" + Text.quote(answer.value()));
+            out.append(",\"outcome\":" + SourceReader.quote(word(answer.outcome())));
+            out.append(answer.value() == null ? "" : ",\"value\":" + SourceReader.quote(answer.value()));
             out.append(answer.version() == 0 ? "" : ",\"version\":" + answer.version());
             out.append(answer.number() == 0 ? "" : ",\"number\":" + answer.number());
             out.append("}\n");
@@ -192,8 +192,8 @@ final class TxnJson {
     }
 
     private static String step(Enum<?> what, byte[] key, byte[] value, long number) {
-        return "[" + Text.quote(word(what)) + "," + Text.quote(TxnOperation.text(key)) + ","
-                + Text.quote(TxnOperation.text(value)) + "," + number + "]";
+        return "[" + SourceReader.quote(word(what)) + "," + SourceReader.quote(TxnOperation.text(key)) + ","
+                + SourceReader.quote(TxnOperation.text(value)) + "," + number + "]";
     }
 
     private static <T> String array(List<T> items, Function<T, String> text) {

@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
 import kvctl.check.TxnOperation.Outcome;
 
 /**
- * Looks for an order of one tag's operations that {@link TagState} can follow. The end of a key is one more step, which may be put
+ * Looks for an order of one tag's operations that {@link TxnModel} can follow. The end of a key is one more step, which may be put
  * anywhere after its earliest time. Three things keep the search short: commits go in by their versions, an answer that fits and
  * changes nothing goes in at once, and a state is not searched again with more unknown transactions used up.
  */
@@ -28,7 +28,7 @@ final class TxnSearch {
     private static final int SHOWN = 4;
 
     /** @param taken the answered operations that are in the order */
-    private record Place(Taken taken, TagState state) {}
+    private record Place(LinearizedSet taken, TxnModel state) {}
 
     /** An order, by its last step. */
     private static final class Order {
@@ -64,7 +64,7 @@ final class TxnSearch {
     private final List<TxnOperation> answered = new ArrayList<>();
     private final List<TxnOperation> unknowns = new ArrayList<>();
     private final Map<Place, List<BitSet>> visited = new HashMap<>();
-    private Order longest = new Order(null, null, new Place(new Taken(0), TagState.EMPTY), new BitSet(), 0);
+    private Order longest = new Order(null, null, new Place(new LinearizedSet(0), TxnModel.EMPTY), new BitSet(), 0);
 
     TxnSearch(String tag, List<TxnOperation> operations, TxnHistory.Clocks clocks) {
         this.tag = tag;
@@ -141,12 +141,12 @@ final class TxnSearch {
                 lowestVersion = Math.min(lowestVersion, op.answer().version());
             }
         }
-        TagState state = order.place.state;
+        TxnModel state = order.place.state;
         List<Order> longer = new ArrayList<>();
         for (int id : ids) {
             TxnOperation op = answered.get(id);
             boolean waits = op.outcome() == Outcome.COMMITTED && op.answer().version() > lowestVersion;
-            TagState after = waits ? null : state.step(op, clocks);
+            TxnModel after = waits ? null : state.step(op, clocks);
             if (after != null) {
                 Place place = new Place(order.place.taken.with(id), after);
                 Order next = new Order(order, op, place, order.unknownsUsed, order.length + 1);
@@ -162,7 +162,7 @@ final class TxnSearch {
 
     /** Adds the steps that no client was told of, as far as they can happen by then: ends of keys, and unknown transactions. */
     private void addUnanswered(Order order, long untilNs, List<Order> longer) {
-        TagState state = order.place.state;
+        TxnModel state = order.place.state;
         state.cells().forEach((key, cell) -> {
             if (cell.earliestEndNs() <= untilNs) {
                 Place place = new Place(order.place.taken, state.without(key));
@@ -171,7 +171,7 @@ final class TxnSearch {
         });
         for (int id = 0; id < unknowns.size(); id++) {
             TxnOperation op = unknowns.get(id);
-            TagState after = order.unknownsUsed.get(id) || op.startNs() > untilNs ? null : state.step(op, clocks);
+            TxnModel after = order.unknownsUsed.get(id) || op.startNs() > untilNs ? null : state.step(op, clocks);
             if (after != null) {
                 BitSet used = (BitSet) order.unknownsUsed.clone();
                 used.set(id);
@@ -215,18 +215,18 @@ final class TxnSearch {
 
     /** Whether the last step of an order wrote one of these keys; those that it wrote are removed. */
     private static boolean explains(Order order, Set<String> keys) {
-        Map<String, TagState.Cell> before = order.before.place.state.cells();
-        Map<String, TagState.Cell> after = order.place.state.cells();
+        Map<String, TxnModel.Cell> before = order.before.place.state.cells();
+        Map<String, TxnModel.Cell> after = order.place.state.cells();
         return keys.removeIf(key -> !Objects.equals(before.get(key), after.get(key)));
     }
 
     private String held(String key, TxnOperation stuck) {
-        TagState.Cell cell = longest.place.state.cells().get(key);
+        TxnModel.Cell cell = longest.place.state.cells().get(key);
         if (cell == null) {
             return TxnOperation.name(key) + " is missing";
         }
         long leftMs = (cell.earliestEndNs() - stuck.endNs()) / 1_000_000;
-        String end = cell.earliestEndNs() == TagState.NEVER
+        String end = cell.earliestEndNs() == TxnModel.NEVER
                 ? ""
                 : cell.earliestEndNs() > stuck.endNs() ? " for at least " + leftMs + " ms more" : " or has ended";
         String version = cell.version() == Operation.NOT_TOLD ? "" : " v" + cell.version();

@@ -84,7 +84,7 @@ final class Call implements Runnable {
     private final Function<Request.Tag, Request> intent;
     final CompletableFuture<Result> future = new CompletableFuture<>();
     final long timeoutMs;
-    final Task task;
+    final SharedDeadline task;
 
     private final Dispatcher dispatcher;
 
@@ -239,7 +239,7 @@ final class Call implements Runnable {
         /** At most; the client's own limit holds in any case. */
         long timeoutMs = Long.MAX_VALUE;
 
-        Task task = Task.NONE;
+        SharedDeadline task = SharedDeadline.NONE;
 
         Builder(String verb, Function<Request.Tag, Request> intent) {
             this.verb = verb;

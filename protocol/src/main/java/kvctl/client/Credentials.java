@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Objects;
-import kvctl.protocol.LocalPort;
+import kvctl.protocol.PortOwner;
 import kvctl.protocol.Tls;
 
 /**
@@ -43,7 +43,7 @@ public final class Credentials {
      * have the port of a node that is down.
      */
     public String tokenFor(String host, int port) {
-        return token.isEmpty() || folder != null || LocalPort.isOurs(host, port) ? token : "";
+        return token.isEmpty() || folder != null || PortOwner.isOurs(host, port) ? token : "";
     }
 
     /** Null without TLS. @throws KvException if the certificates can't be used */

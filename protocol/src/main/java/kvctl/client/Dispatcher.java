@@ -21,13 +21,13 @@ import kvctl.protocol.ShardMap;
  * given up while one is exposed is unknown (HAZARDS E10, E11). Every call has a time at which it is looked at again,
  * and one wake-up serves them all.
  */
-final class Dispatcher implements Nodes.Events {
+final class Dispatcher implements ConnectionManager.Events {
     /** Between sendings of a group's waiting calls because of a new leader: two confused nodes would make a storm. */
     private static final long LEADER_NEWS_MS = 20;
 
     private final Transport transport;
     private final ClientConfig config;
-    private final Nodes nodes;
+    private final ConnectionManager nodes;
     private final Routes routes;
     private final Runnable finished;
     private final List<Call> active = new ArrayList<>();
@@ -46,7 +46,7 @@ final class Dispatcher implements Nodes.Events {
         this.transport = transport;
         this.config = config;
         this.finished = finished;
-        this.nodes = new Nodes(transport, config, this);
+        this.nodes = new ConnectionManager(transport, config, this);
         this.routes = new Routes(nodes);
         this.nextRotation = transport.random().nextInt(1 << 16);
     }
@@ -62,7 +62,7 @@ final class Dispatcher implements Nodes.Events {
         call.nextMs = call.deadlineMs;
         call.rotation = nextRotation++ & 0xffff;
         if (closed) {
-            finish(call, null, Failures.closed(call));
+            finish(call, null, ErrorMessages.closed(call));
         } else if (active.size() >= config.maxInFlight()) {
             queued.add(call);
             wakeBy(call.deadlineMs);
@@ -90,7 +90,7 @@ final class Dispatcher implements Nodes.Events {
             String missing = routes.locate(call);
             NodeLink target = missing != null || call.groupId == Call.NOBODY ? null : routes.choose(call, nowMs);
             if (missing != null) {
-                finish(call, null, Failures.of(call, KvException.Code.BAD_REQUEST, missing));
+                finish(call, null, ErrorMessages.of(call, KvException.Code.BAD_REQUEST, missing));
             } else if (target != null) {
                 sendOrPark(call, target, nowMs);
             } else {
@@ -117,7 +117,7 @@ final class Dispatcher implements Nodes.Events {
     private void send(Call call, NodeLink node) {
         long nowMs = transport.nowMs();
         if (call.task.isOver(nowMs)) {
-            finish(call, null, Failures.tooLate(call));
+            finish(call, null, ErrorMessages.tooLate(call));
             return;
         }
         if (call.write && call.tag == null && !openSession(call)) {
@@ -128,7 +128,7 @@ final class Dispatcher implements Nodes.Events {
         }
         if (call.request.leastVersion() > node.version) {
             String older = node.name + " runs an older release of kvctl, which can't do this.";
-            finish(call, null, Failures.of(call, KvException.Code.CONFLICT, older));
+            finish(call, null, ErrorMessages.of(call, KvException.Code.CONFLICT, older));
             return;
         }
         Call.Attempt attempt = nodes.send(node, call, Math.max(0, call.deadlineMs - nowMs));
@@ -229,16 +229,16 @@ final class Dispatcher implements Nodes.Events {
             if (call.reads != null && Routes.passes(refused.code())) {
                 backOff(call, nowMs);
             } else {
-                finish(call, null, Failures.refused(call, node, refused));
+                finish(call, null, ErrorMessages.refused(call, node, refused));
             }
             return;
         }
         if (refused.code() == Response.Code.LOST_LEADERSHIP && call.toProgram) {
-            finish(call, null, Failures.refused(call, node, refused));
+            finish(call, null, ErrorMessages.refused(call, node, refused));
             return;
         }
         switch (refused.code()) {
-            case BAD_REQUEST, FORBIDDEN, CONFLICT -> finish(call, null, Failures.refused(call, node, refused));
+            case BAD_REQUEST, FORBIDDEN, CONFLICT -> finish(call, null, ErrorMessages.refused(call, node, refused));
             case NOT_LEADER -> notLeader(call, node, refused.leaderId(), nowMs);
             case SESSION_EXPIRED -> sessionExpired(call, refused.rememberedFromMs());
             case WRONG_GROUP -> wrongGroup(call, node, nowMs);
@@ -325,7 +325,7 @@ final class Dispatcher implements Nodes.Events {
         call.exposed--;
         if (call.exposed > 0) {
             call.exposed++;
-            finish(call, null, Failures.sessionExpired(call));
+            finish(call, null, ErrorMessages.sessionExpired(call));
             return;
         }
         Session old = call.session;
@@ -428,7 +428,7 @@ final class Dispatcher implements Nodes.Events {
     private void elsewhere(Call call) {
         long nowMs = transport.nowMs();
         if (call.fixed()) {
-            finish(call, null, Failures.atDeadline(call, nodes, nowMs));
+            finish(call, null, ErrorMessages.atDeadline(call, nodes, nowMs));
         } else if (call.hops < 3) {
             call.hops++;
             route(call);
@@ -441,7 +441,7 @@ final class Dispatcher implements Nodes.Events {
     private void giveUpIfHopeless() {
         for (Call call : List.copyOf(active)) {
             if (call.state == Call.State.NO_MAP && nodes.areHopeless(call.startedMs)) {
-                finish(call, null, Failures.atDeadline(call, nodes, transport.nowMs()));
+                finish(call, null, ErrorMessages.atDeadline(call, nodes, transport.nowMs()));
             }
         }
     }
@@ -466,7 +466,7 @@ final class Dispatcher implements Nodes.Events {
             Call call = i.next();
             if (call.deadlineMs <= nowMs) {
                 i.remove();
-                finish(call, null, Failures.neverTaken(call));
+                finish(call, null, ErrorMessages.neverTaken(call));
             }
         }
         for (NodeLink node : List.copyOf(nodes.all())) {
@@ -490,7 +490,7 @@ final class Dispatcher implements Nodes.Events {
     private void due(Call call, long nowMs) {
         if (call.deadlineMs <= nowMs) {
             List<Call.Attempt> open = List.copyOf(call.open);
-            finish(call, null, Failures.atDeadline(call, nodes, nowMs));
+            finish(call, null, ErrorMessages.atDeadline(call, nodes, nowMs));
             for (Call.Attempt attempt : open) {
                 NodeLink node = attempt.node;
                 if (node.state == NodeLink.State.OPEN && node.heardMs + config.requestTimeoutMs() <= nowMs) {
@@ -591,7 +591,7 @@ final class Dispatcher implements Nodes.Events {
         queued.clear();
         for (Call call : rest) {
             if (call.state != Call.State.DONE) {
-                finish(call, null, failure.apply(call, Failures.closed(call)));
+                finish(call, null, failure.apply(call, ErrorMessages.closed(call)));
             }
         }
     }

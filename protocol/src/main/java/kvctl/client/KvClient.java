@@ -39,7 +39,7 @@ public final class KvClient implements AutoCloseable {
     private final AtomicInteger waiting;
     private final Reads reads;
     private final Ack ack;
-    private final Task task;
+    private final SharedDeadline task;
     private final boolean zeroCopy;
     /** A year; what is asked for beyond that would overflow the clock. */
     private static final long LONGEST_MS = 365L * 24 * 3_600_000;
@@ -54,12 +54,12 @@ public final class KvClient implements AutoCloseable {
         this.waiting = new AtomicInteger();
         this.reads = null;
         this.ack = null;
-        this.task = Task.NONE;
+        this.task = SharedDeadline.NONE;
         this.dispatcher = new Dispatcher(transport, config, waiting::decrementAndGet);
         transport.start(dispatcher::wake, this::broken);
     }
 
-    private KvClient(KvClient same, Reads reads, Ack ack, Task task) {
+    private KvClient(KvClient same, Reads reads, Ack ack, SharedDeadline task) {
         this.zeroCopy = same.zeroCopy;
         this.config = same.config;
         this.transport = same.transport;
@@ -110,7 +110,7 @@ public final class KvClient implements AutoCloseable {
      * that nobody waits for them; shared and closed as above.
      */
     public KvClient during(long timeMs, BooleanSupplier gone) {
-        return new KvClient(this, reads, ack, new Task(transport.nowMs() + timeMs, gone));
+        return new KvClient(this, reads, ack, new SharedDeadline(transport.nowMs() + timeMs, gone));
     }
 
     /** Linearizable read, unless {@link #with(Reads)} or the cluster's topology asks for less. */
@@ -227,7 +227,7 @@ public final class KvClient implements AutoCloseable {
      * @param after a {@linkplain Watch#position position}, such as a version of the key; null: now
      */
     public Watch watch(KeyEvent.Scope scope, byte[] watched, String after) {
-        KvClient timeless = new KvClient(this, null, null, Task.NONE);
+        KvClient timeless = new KvClient(this, null, null, SharedDeadline.NONE);
         return new Watch(timeless, transport::nowMs, config.silentMs() / 2, scope, watched).begin(after);
     }
 
@@ -389,13 +389,13 @@ public final class KvClient implements AutoCloseable {
             throw failure(e.getCause());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw Failures.interrupted();
+            throw ErrorMessages.interrupted();
         }
     }
 
     /** The {@link KvException} behind what a future or a callback holds. */
     public static KvException failure(Throwable thrown) {
-        return Failures.behind(thrown);
+        return ErrorMessages.behind(thrown);
     }
 
     /** Requests that have no answer yet. */
@@ -491,10 +491,10 @@ public final class KvClient implements AutoCloseable {
         if (waiting.incrementAndGet() > config.maxWaiting()) {
             waiting.decrementAndGet();
             String message = config.maxWaiting() + " requests are already waiting in this client.";
-            call.future.completeExceptionally(Failures.of(call, KvException.Code.BUSY, message));
+            call.future.completeExceptionally(ErrorMessages.of(call, KvException.Code.BUSY, message));
         } else if (!transport.execute(call)) {
             waiting.decrementAndGet();
-            call.future.completeExceptionally(Failures.closed(call));
+            call.future.completeExceptionally(ErrorMessages.closed(call));
         }
         return call.future;
     }
@@ -532,7 +532,7 @@ public final class KvClient implements AutoCloseable {
 
     private void broken(Throwable cause) {
         dispatcher.close((call, failure) ->
-                Failures.bug(cause, failure.outcome(), failure.requestId().orElse(null)));
+                ErrorMessages.bug(cause, failure.outcome(), failure.requestId().orElse(null)));
     }
 
     /** Settings of a client; each has a default but the endpoints. */

@@ -4,7 +4,7 @@ import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** What the client knows of one node's address, and its connection there, if any. Only {@link Nodes} changes it. */
+/** What the client knows of one node's address, and its connection there, if any. Only {@link ConnectionManager} changes it. */
 final class NodeLink {
     /** How far the connection is. */
     enum State {

@@ -11,9 +11,9 @@ import kvctl.protocol.Shards;
  * two groups, and the map can't tell by which: the calls that were refused by one try the other in turn (HAZARDS G13).
  */
 final class Routes {
-    private final Nodes nodes;
+    private final ConnectionManager nodes;
 
-    Routes(Nodes nodes) {
+    Routes(ConnectionManager nodes) {
         this.nodes = nodes;
     }
 

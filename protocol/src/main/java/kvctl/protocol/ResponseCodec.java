@@ -122,13 +122,13 @@ final class ResponseCodec {
             out.string(reply.version());
         } else if (response instanceof Response.SightReply reply) {
             out.u8(SIGHT);
-            SightCodec.write(out, reply.sight());
+            DiagnosticsCodec.write(out, reply.sight());
         } else if (response instanceof Response.EntryTextsReply reply) {
             out.u8(ENTRY_TEXTS);
-            out.list(reply.entries(), SightCodec::writeEntryText);
+            out.list(reply.entries(), DiagnosticsCodec::writeEntryText);
         } else if (response instanceof Response.WayReply reply) {
             out.u8(WAY);
-            SightCodec.write(out, reply.way());
+            DiagnosticsCodec.write(out, reply.way());
         } else if (response instanceof Response.Reconfigured reply) {
             out.u8(RECONFIGURED);
             ConfigurationCodec.write(out, reply.before());
@@ -190,9 +190,9 @@ final class ResponseCodec {
             case MAP -> new Response.MapReply(ShardMapCodec.read(in));
             case STATUS -> new Response.StatusReply(readStatus(in));
             case VERSION -> new Response.VersionReply(in.string());
-            case SIGHT -> new Response.SightReply(SightCodec.read(in));
-            case ENTRY_TEXTS -> new Response.EntryTextsReply(in.list(4, SightCodec::readEntryText));
-            case WAY -> new Response.WayReply(SightCodec.readWay(in));
+            case SIGHT -> new Response.SightReply(DiagnosticsCodec.read(in));
+            case ENTRY_TEXTS -> new Response.EntryTextsReply(in.list(4, DiagnosticsCodec::readEntryText));
+            case WAY -> new Response.WayReply(DiagnosticsCodec.readWay(in));
             case OK -> new Response.Ok();
             case RECONFIGURED ->
                 new Response.Reconfigured(ConfigurationCodec.read(in), ConfigurationCodec.read(in), in.string());

@@ -30,17 +30,17 @@ class EnginesTest {
             assertThat(Linearizability.search("k", history, BUDGET).kind())
                     .as("search that looks who was seen, %s", what)
                     .isEqualTo(truth);
-            Verdict byLastWrite = LastWrite.check("k", Observed.cut(history));
+            Verdict byLastWrite = StaleValueChecker.check("k", ObservedWrites.cut(history));
             if (byLastWrite != null) {
                 assertThat(truth).as("last write, %s", what).isEqualTo(Verdict.Kind.VIOLATED);
                 convicted++;
             }
-            Verdict byVersions = Versioned.check("k", history);
+            Verdict byVersions = VersionOrderChecker.check("k", history);
             if (byVersions != null) {
                 assertThat(byVersions.kind()).as("versioned, %s", what).isEqualTo(truth);
                 versioned++;
             }
-            if (Witness.explains(history)) {
+            if (LogOrderChecker.explains(history)) {
                 assertThat(truth).as("witness, %s", what).isEqualTo(Verdict.Kind.OK);
                 witnessed++;
             }
@@ -95,7 +95,7 @@ class EnginesTest {
         List<Operation> history = List.of(
                 Call.put(1, "k", "a", 0).written(10, 1).at(2, 900),
                 Call.get(1, "k", 20).read(30, "a", 1).at(2, 5));
-        assertThat(Witness.explains(history)).isFalse();
+        assertThat(LogOrderChecker.explains(history)).isFalse();
         Verdict verdict = Linearizability.check(new History(history));
         assertThat(verdict.kind()).isEqualTo(Verdict.Kind.OK);
         assertThat(verdict.counts().byVersions()).isEqualTo(1);
@@ -107,9 +107,12 @@ class EnginesTest {
         Operation seen = Call.get(2, "k", 30).read(40, "abc", Operation.NOT_TOLD);
         Operation put = Call.put(3, "k", "a", 0).written(10, Operation.NOT_TOLD);
         Operation end = Call.append(3, "k", "c", 12).written(20, Operation.NOT_TOLD);
-        assertThat(Observed.cut(List.of(put, lost, end, seen)).get(1).endNs()).isEqualTo(40);
+        assertThat(ObservedWrites.cut(List.of(put, lost, end, seen)).get(1).endNs())
+                .isEqualTo(40);
         Operation other = Call.append(4, "k", "bc", 12).unknown();
-        assertThat(Observed.cut(List.of(put, lost, end, seen, other)).get(1).endNs())
+        assertThat(ObservedWrites.cut(List.of(put, lost, end, seen, other))
+                        .get(1)
+                        .endNs())
                 .as("another may have written the same")
                 .isEqualTo(Operation.OPEN);
     }
@@ -121,7 +124,7 @@ class EnginesTest {
                 Call.append(2, "k", "b", 10).written(20, 5),
                 Call.get(2, "k", 30).read(40, "b", 5),
                 Call.get(2, "k", 50).read(60, "a", 9));
-        assertThat(Versioned.check("k", history)).isEqualTo(Verdict.OK);
+        assertThat(VersionOrderChecker.check("k", history)).isEqualTo(Verdict.OK);
     }
 
     @Test
@@ -149,7 +152,7 @@ class EnginesTest {
 
     @Test
     void aSetOfTakenOperationsIsWhatWasPutIn() {
-        Taken taken = new Taken(1);
+        LinearizedSet taken = new LinearizedSet(1);
         List<Integer> order = new ArrayList<>();
         for (int id = 64; id < 300; id += 2) {
             order.add(id + 1);
@@ -164,7 +167,7 @@ class EnginesTest {
         }
         assertThat(taken.has(4)).isFalse();
         assertThat(taken.has(300)).isFalse();
-        Taken otherWay = new Taken(1);
+        LinearizedSet otherWay = new LinearizedSet(1);
         for (int i = order.size() - 1; i >= 0; i--) {
             otherWay = otherWay.with(order.get(i));
         }

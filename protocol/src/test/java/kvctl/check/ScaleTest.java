@@ -33,7 +33,7 @@ class ScaleTest {
         Map<String, List<Operation>> keys = history(0, Form.VERSIONS, 0).byKey();
         long startNs = System.nanoTime();
         for (Map.Entry<String, List<Operation>> entry : keys.entrySet()) {
-            Verdict verdict = Versioned.check(entry.getKey(), entry.getValue());
+            Verdict verdict = VersionOrderChecker.check(entry.getKey(), entry.getValue());
             assertThat(verdict).as(entry.getKey()).isEqualTo(Verdict.OK);
         }
         report("versions, 120,000 operations", startNs, Duration.ofSeconds(10));

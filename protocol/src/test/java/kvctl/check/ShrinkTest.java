@@ -19,7 +19,8 @@ class ShrinkTest {
         SplittableRandom random = new SplittableRandom(7);
         for (int seed = 0; seed < 5_000; seed++) {
             List<Operation> history = new Histories(seed, seed % 3, form).good("k", 14, 500, seed % 2 * 20);
-            List<Operation> telling = Observed.cut(new History(history).byKey().getOrDefault("k", List.of()));
+            List<Operation> telling =
+                    ObservedWrites.cut(new History(history).byKey().getOrDefault("k", List.of()));
             long toNs = 1_000_000L + random.nextInt(1500);
             List<Operation> ended = Shrink.until(telling, toNs);
             assertThat(judged(ended, Register.INITIAL))

@@ -21,9 +21,9 @@ import java.util.Properties;
 import java.util.stream.Stream;
 import kvctl.client.Credentials;
 import kvctl.node.auth.Access;
+import kvctl.text.AtomicFile;
 import kvctl.text.ExitCode;
-import kvctl.text.SavedText;
-import kvctl.text.SmallFile;
+import kvctl.text.TextDecoder;
 import kvctl.text.Tokens;
 import kvctl.text.UserException;
 
@@ -412,7 +412,7 @@ public record ClusterDir(Path root) {
             Path file = folder.resolve(name);
             try {
                 if (file.toFile().exists()) {
-                    return Tokens.first(SavedText.read(file));
+                    return Tokens.first(TextDecoder.read(file));
                 }
             } catch (IOException e) {
                 continue;
@@ -512,7 +512,7 @@ public record ClusterDir(Path root) {
         createDirectories(file.getParent());
         Path temp = Files.createTempFile(file.getParent(), "." + file.getFileName(), ".tmp", attributes("rw-------"));
         try {
-            SmallFile.replaceDurably(file, content, temp);
+            AtomicFile.replaceDurably(file, content, temp);
         } finally {
             Files.deleteIfExists(temp);
         }

@@ -19,8 +19,8 @@ import java.util.stream.Stream;
 import kvctl.node.control.Room;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.SizeText;
+import kvctl.text.AtomicFile;
 import kvctl.text.ExitCode;
-import kvctl.text.SmallFile;
 import kvctl.text.UserException;
 
 /**
@@ -94,14 +94,14 @@ public final class Draft implements AutoCloseable {
     /** Its files are durable already ({@link #sync}); on return, so is its place. */
     void moveTo(Path place) throws IOException {
         Files.move(folder.root(), place, StandardCopyOption.ATOMIC_MOVE);
-        SmallFile.sync(folder.root().getParent());
-        SmallFile.sync(place.getParent());
+        AtomicFile.sync(folder.root().getParent());
+        AtomicFile.sync(place.getParent());
     }
 
     void sync() throws IOException {
         try (Stream<Path> paths = Files.walk(folder.root())) {
             for (Path path : (Iterable<Path>) paths::iterator) {
-                SmallFile.sync(path);
+                AtomicFile.sync(path);
             }
         }
     }

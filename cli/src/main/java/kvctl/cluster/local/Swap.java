@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Optional;
 import kvctl.node.VersionFloor;
 import kvctl.node.topology.Topology;
-import kvctl.text.SmallFile;
+import kvctl.text.AtomicFile;
 
 /**
  * Puts a checkpoint's files in the place of its cluster's. All that is to come is copied first, and is whole and durable before a
@@ -140,7 +140,7 @@ public final class Swap implements AutoCloseable {
             Files.move(place, old);
         }
         Files.move(next.root().resolve("nodes"), place);
-        SmallFile.sync(next.root());
-        SmallFile.sync(cluster.root());
+        AtomicFile.sync(next.root());
+        AtomicFile.sync(cluster.root());
     }
 }

@@ -11,8 +11,8 @@ import kvctl.cluster.view.Survey;
 import kvctl.cluster.view.Walls;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
-import kvctl.protocol.Majority;
 import kvctl.protocol.NodeStatus;
+import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 
@@ -122,7 +122,7 @@ public record Awaited(Survey survey, ShardMap map, Set<String> started, Set<Stri
                 : waiting.stream().map(node -> List.of(id(node), id(leader))).toList();
         int needed = leader == null ? group.majority() : 2;
         List<Fault> rules = Walls.rules(faults, isLate);
-        if (bonds.stream().anyMatch(bond -> Majority.mostTogether(rules, bond) >= needed)) {
+        if (bonds.stream().anyMatch(bond -> QuorumHealth.mostTogether(rules, bond) >= needed)) {
             return null;
         }
         List<FaultStatus> guilty = faults.stream()

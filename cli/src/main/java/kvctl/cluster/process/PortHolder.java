@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
-import kvctl.protocol.LocalPort;
+import kvctl.protocol.PortOwner;
 
 /**
  * The process that listens on a port of this machine; known on Linux, and only for processes of this user.
@@ -39,7 +39,7 @@ public record PortHolder(long pid, String command) {
     }
 
     public static Optional<PortHolder> of(int port) {
-        Set<String> sockets = LocalPort.listeners(port).stream()
+        Set<String> sockets = PortOwner.listeners(port).stream()
                 .map(listener -> "socket:[" + listener.inode() + "]")
                 .collect(Collectors.toSet());
         if (sockets.isEmpty()) {

@@ -10,8 +10,8 @@ import java.util.function.IntFunction;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.protocol.FaultStatus;
-import kvctl.protocol.Majority;
 import kvctl.protocol.NodeStatus;
+import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Voice;
@@ -152,8 +152,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
     }
 
     /** What the group can still decide. */
-    public Majority quorum(ShardMap.Group group) {
-        return Majority.of(group, replicas(group.groupId()), Walls.rules(inForce, false));
+    public QuorumHealth quorum(ShardMap.Group group) {
+        return QuorumHealth.of(group, replicas(group.groupId()), Walls.rules(inForce, false));
     }
 
     /** The leader's id, 0 if there is none. */
@@ -190,7 +190,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
                 .filter(id -> node(id) != null && node(id).isUp())
                 .toList();
         return able.size() >= group.majority()
-                        && Majority.mostTogether(Walls.rules(inForce, isLate), able) < group.majority()
+                        && QuorumHealth.mostTogether(Walls.rules(inForce, isLate), able) < group.majority()
                 ? Walls.between(inForce, isLate, able)
                 : List.of();
     }

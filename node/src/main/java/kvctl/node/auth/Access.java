@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.util.List;
 import kvctl.protocol.Request;
-import kvctl.text.SavedText;
+import kvctl.text.TextDecoder;
 import kvctl.text.Tokens;
 
 /**
@@ -50,7 +50,7 @@ public final class Access {
     public static Access read(Path folder) throws IOException {
         Path dataFile = folder.resolve(DATA_FILE);
         Access access = new Access(
-                SavedText.read(folder.resolve(ADMIN_FILE)), Files.exists(dataFile) ? SavedText.read(dataFile) : "");
+                TextDecoder.read(folder.resolve(ADMIN_FILE)), Files.exists(dataFile) ? TextDecoder.read(dataFile) : "");
         if (access.admin.isEmpty()) {
             throw new IOException(folder.resolve(ADMIN_FILE) + " is empty");
         }

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.zip.CRC32C;
 import kvctl.node.topology.Topology;
-import kvctl.text.SmallFile;
+import kvctl.text.AtomicFile;
 
 /**
  * Which data directory each peer had when it was first met, by its incarnation. A peer that comes back with another one
@@ -165,7 +165,7 @@ public final class KnownPeers {
 
     private void write(TreeMap<Integer, Long> all) {
         try {
-            SmallFile.replaceDurably(file, text(all));
+            AtomicFile.replaceDurably(file, text(all));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -3,7 +3,7 @@ package kvctl.node.auth;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
-import kvctl.protocol.LocalPort;
+import kvctl.protocol.PortOwner;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
 
@@ -36,7 +36,7 @@ public record Self(
     /** The hello to a node that this one dials; with the token only if no other process can have that port. */
     public Hello hello(Topology.Node peer) {
         Hello hello = Hello.ofPeer(clusterId, node.id(), node.name(), incarnation);
-        boolean safe = tls != null || LocalPort.isOurs(peer.host(), peer.port());
+        boolean safe = tls != null || PortOwner.isOurs(peer.host(), peer.port());
         return access.ofPeers().isEmpty() || !safe ? hello : hello.withToken(access.ofPeers());
     }
 

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
-import kvctl.text.SmallFile;
+import kvctl.text.AtomicFile;
 
 /** Keeps the file that {@link Remark#read} reads. For the stage's thread. */
 final class Remarks {
@@ -38,7 +38,7 @@ final class Remarks {
             kept.remove(kept.get(0).kind() == Remark.Kind.RAFT ? 1 : 0);
         }
         try {
-            SmallFile.replace(
+            AtomicFile.replace(
                     file, kept.stream().map(each -> each.line() + "\n").collect(Collectors.joining()));
         } catch (IOException e) {
             System.err.println(remark.told() + " (" + e + ")"); // The stage's own output has it then.

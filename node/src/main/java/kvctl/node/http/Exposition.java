@@ -9,8 +9,8 @@ import java.util.stream.Stream;
 import kvctl.node.loop.Metrics;
 import kvctl.node.net.Machine;
 import kvctl.protocol.Build;
-import kvctl.protocol.Majority;
 import kvctl.protocol.NodeStatus;
+import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
@@ -201,7 +201,7 @@ final class Exposition {
                 .filter(group -> group.nodeIds().contains(figures.status().nodeId()))
                 .toList();
         for (ShardMap.Group group : groups) {
-            Majority majority = Majority.of(group, figures.replicas(group.groupId()), List.of());
+            QuorumHealth majority = QuorumHealth.of(group, figures.replicas(group.groupId()), List.of());
             sample("kvctl_group_can_lose", "group", group.name()).value(majority.spare());
         }
         family("kvctl_group_nodes", GAUGE, "Nodes that the group has when none is missing.");

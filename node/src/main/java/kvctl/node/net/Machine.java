@@ -19,8 +19,8 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
+import kvctl.text.AtomicFile;
 import kvctl.text.FileError;
-import kvctl.text.SmallFile;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -136,7 +136,7 @@ public final class Machine {
     /** The file is not synced: after a power cut the backup looks older than it is, and that errs on the safe side. */
     private void writeBackupTime() {
         try {
-            SmallFile.replace(backupFile, backupMs + "\n");
+            AtomicFile.replace(backupFile, backupMs + "\n");
         } catch (IOException e) {
             LOG.warn("the time of the backup can't be kept in {}: {}", backupFile, FileError.why(e));
         }

@@ -11,7 +11,7 @@ import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.ShardMap;
 import kvctl.text.FileError;
-import kvctl.text.SavedText;
+import kvctl.text.TextDecoder;
 
 /**
  * The parts of a cluster: validated and immutable. Node and group ids count from 1 in the order of the file.
@@ -249,9 +249,9 @@ public record Topology(
             if (Files.size(file) > MAX_FILE_BYTES) {
                 throw TopologyException.of(file + " is larger than 1 MiB, so it can't be a topology.");
             }
-            Topology read = parse(file.getFileName().toString(), SavedText.read(file));
+            Topology read = parse(file.getFileName().toString(), TextDecoder.read(file));
             return read.with(read.service.beside(file.toAbsolutePath().getParent()));
-        } catch (SavedText.Unreadable e) {
+        } catch (TextDecoder.Unreadable e) {
             throw new TopologyException(List.of(new TopologyException.Problem(
                     file.getFileName().toString(), e.line(), e.column(), e.getMessage() + ".", "")));
         } catch (NoSuchFileException e) {

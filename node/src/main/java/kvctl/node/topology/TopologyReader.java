@@ -29,7 +29,7 @@ import kvctl.node.topology.TopologyTree.Scalar;
 import kvctl.node.topology.TopologyTree.Sequence;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
-import kvctl.text.OddCharacter;
+import kvctl.text.Confusables;
 
 /** Turns one YAML text into a topology. Goes on after a mistake, so that one run reports all of them. */
 final class TopologyReader {
@@ -257,9 +257,9 @@ final class TopologyReader {
         for (int i = 0; i < Math.min(lastLine, lines.length); i++) {
             String bare = QUOTED.matcher(withoutComment(plain(lines[i])))
                     .replaceAll(text -> "x".repeat(text.group().length()));
-            int odd = OddCharacter.indexIn(bare);
+            int odd = Confusables.indexIn(bare);
             if (odd >= 0) {
-                String advice = OddCharacter.advice(bare.charAt(odd)) + ".";
+                String advice = Confusables.advice(bare.charAt(odd)) + ".";
                 problems.add(new Problem(fileName, i + 1, odd + 1, advice, lines[i]));
                 return true;
             }
@@ -511,7 +511,7 @@ final class TopologyReader {
 
     private void problem(Place at, String message) {
         String source = at.line() >= 1 && at.line() <= lines.length ? lines[at.line() - 1] : "";
-        String odd = OddCharacter.firstIn(withoutComment(source)); // All that has a meaning is ASCII.
+        String odd = Confusables.firstIn(withoutComment(source)); // All that has a meaning is ASCII.
         String why = odd == null ? message : message + " The line has " + odd + " in it.";
         problems.add(new Problem(fileName, Math.max(1, at.line()), Math.max(1, at.column()), why, source));
     }

@@ -31,7 +31,7 @@ import kvctl.protocol.SymbolicLinks;
 import kvctl.protocol.Tls;
 import kvctl.text.ExitCode;
 import kvctl.text.FileError;
-import kvctl.text.SavedText;
+import kvctl.text.TextDecoder;
 import kvctl.text.Tokens;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -274,7 +274,7 @@ final class CertsCommand implements Callable<Integer> {
     private boolean changeToken(Step step, String name) throws IOException {
         Path tokens = tokensFolder.resolve(name);
         Path note = tokensFolder.resolve("." + name + ".next");
-        List<String> old = Files.exists(tokens) ? Tokens.all(SavedText.read(tokens)) : List.of();
+        List<String> old = Files.exists(tokens) ? Tokens.all(TextDecoder.read(tokens)) : List.of();
         if (old.isEmpty() && name.equals(Access.DATA_FILE)) {
             return false; // Data is open to all; a first token would lock clients out.
         } else if (old.isEmpty()) {

@@ -20,7 +20,7 @@ import kvctl.cluster.local.StageDir;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
-import kvctl.protocol.Majority;
+import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -129,7 +129,7 @@ record Edited(ClusterDir dir, Path file, Topology wanted, List<List<String>> com
             if (!wantedNodes.contains(node)) {
                 commands.add(words(
                         List.of("node", "remove", node),
-                        wantedNodes.size() < Majority.FEWEST_THAT_SPARE_ONE ? List.of("--yes") : List.of()));
+                        wantedNodes.size() < QuorumHealth.FEWEST_THAT_SPARE_ONE ? List.of("--yes") : List.of()));
             }
         }
         return commands;
@@ -159,7 +159,7 @@ record Edited(ClusterDir dir, Path file, Topology wanted, List<List<String>> com
         }
         if (!go.isEmpty()) {
             List<String> yes =
-                    after.size() < Majority.FEWEST_THAT_SPARE_ONE ? List.of("--yes", "--wait") : List.of("--wait");
+                    after.size() < QuorumHealth.FEWEST_THAT_SPARE_ONE ? List.of("--yes", "--wait") : List.of("--wait");
             commands.add(words(List.of("replica", "remove", group), go, yes));
         }
     }

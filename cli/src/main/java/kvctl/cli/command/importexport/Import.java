@@ -24,7 +24,7 @@ import kvctl.cli.core.shell.Write;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Op;
 import kvctl.text.FileError;
-import kvctl.text.SavedText;
+import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -200,7 +200,7 @@ public final class Import implements Callable<Integer> {
                 }
             }
             return count;
-        } catch (SavedText.Unreadable e) {
+        } catch (TextDecoder.Unreadable e) {
             throw UserException.usage(
                     choice.file() + ":" + e.line() + ":" + e.column() + ": "
                             + Character.toUpperCase(e.getMessage().charAt(0))
@@ -232,14 +232,14 @@ public final class Import implements Callable<Integer> {
 
     private Reader openText(Form.Choice choice) throws IOException {
         if (choice.file().equals("stdin") && !"stdin".equals(file)) {
-            return new SavedText(shell.console().in());
+            return new TextDecoder(shell.console().in());
         }
         Path path = Path.of(file);
         if (choice.isProperties() && Files.isRegularFile(path) && Latin1File.matches(path)) {
             remarks.add("The file is not UTF-8, so it was read as ISO 8859-1.");
             return Files.newBufferedReader(path, StandardCharsets.ISO_8859_1);
         }
-        return new SavedText(Files.newInputStream(path));
+        return new TextDecoder(Files.newInputStream(path));
     }
 
     /** For completion. */

@@ -7,7 +7,7 @@ import java.io.Reader;
 import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import kvctl.text.SavedText;
+import kvctl.text.TextDecoder;
 
 /** Detects ISO 8859-1, the traditional encoding of properties files. Like Java's resource bundles, it tries UTF-8 first. */
 final class Latin1File {
@@ -15,10 +15,10 @@ final class Latin1File {
 
     /** Returns whether a regular file is not valid Unicode text, and is printable as ISO 8859-1. */
     static boolean matches(Path file) throws IOException {
-        try (Reader unicode = new SavedText(Files.newInputStream(file))) {
+        try (Reader unicode = new TextDecoder(Files.newInputStream(file))) {
             unicode.transferTo(Writer.nullWriter());
             return false;
-        } catch (SavedText.Unreadable e) {
+        } catch (TextDecoder.Unreadable e) {
             return isPrintable(file);
         }
     }

@@ -8,7 +8,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.function.Predicate;
 import kvctl.protocol.Limits;
-import kvctl.text.OddCharacter;
+import kvctl.text.Confusables;
 import kvctl.text.UserException;
 
 /** A text, character by character, and where in it one is. Lines end as any system ends them. */
@@ -106,7 +106,7 @@ final class Letters implements Closeable {
 
     /** Of any width. */
     static boolean isBlank(int c) {
-        return c == ' ' || c == '\t' || " ".equals(OddCharacter.typed(c));
+        return c == ' ' || c == '\t' || " ".equals(Confusables.typed(c));
     }
 
     /** The text without blanks of any width around it. */
@@ -185,7 +185,7 @@ final class Letters implements Closeable {
     /** Where something looks like the end of a key and is none; -1: nowhere. */
     static int lookalike(String cell) {
         for (int i = 0; i < cell.length(); i++) {
-            String typed = OddCharacter.typed(cell.charAt(i));
+            String typed = Confusables.typed(cell.charAt(i));
             if (typed != null && typed.length() == 1 && " ,;|:=".contains(typed)) {
                 return i;
             }
@@ -195,7 +195,7 @@ final class Letters implements Closeable {
 
     /** Names an odd character of a cell that begins there. */
     UserException odd(Place start, String cell, int at, String hint) {
-        return error(new Place(start.line(), start.column() + at), OddCharacter.advice(cell.charAt(at)) + ".", hint);
+        return error(new Place(start.line(), start.column() + at), Confusables.advice(cell.charAt(at)) + ".", hint);
     }
 
     /**
@@ -205,11 +205,11 @@ final class Letters implements Closeable {
     void refuseUnseen(Place start, String cell, boolean isKey, String keeps) {
         for (int i = unseen(cell, 0); i >= 0; i = unseen(cell, i + 1)) {
             char c = cell.charAt(i);
-            boolean isInside = !isKey && i > 0 && i < cell.length() - 1 && !"\n".equals(OddCharacter.typed(c));
+            boolean isInside = !isKey && i > 0 && i < cell.length() - 1 && !"\n".equals(Confusables.typed(c));
             if (!isInside) {
                 throw error(
                         new Place(start.line(), start.column() + i),
-                        "Does " + OddCharacter.called(c) + " belong to the " + (isKey ? "key" : "value")
+                        "Does " + Confusables.called(c) + " belong to the " + (isKey ? "key" : "value")
                                 + "? It is invisible.",
                         "if not, delete it; " + keeps);
             }
@@ -219,8 +219,7 @@ final class Letters implements Closeable {
     /** Where the next character stands that looks like a usual blank, or like nothing; -1: nowhere. */
     static int unseen(String cell, int from) {
         for (int i = from; i < cell.length(); i++) {
-            if (OddCharacter.isOdd(cell, i)
-                    && OddCharacter.typed(cell.charAt(i)).isBlank()) {
+            if (Confusables.isOdd(cell, i) && Confusables.typed(cell.charAt(i)).isBlank()) {
                 return i;
             }
         }
@@ -230,8 +229,8 @@ final class Letters implements Closeable {
     /** For the message that a quote is never closed: what seems to close it. */
     static String seemingEnd(CharSequence quoted) {
         return quoted.chars()
-                .filter(c -> "\"".equals(OddCharacter.typed(c)))
-                .mapToObj(c -> " " + OddCharacter.named(c) + " does not close it.")
+                .filter(c -> "\"".equals(Confusables.typed(c)))
+                .mapToObj(c -> " " + Confusables.named(c) + " does not close it.")
                 .findFirst()
                 .orElse("");
     }
@@ -242,7 +241,7 @@ final class Letters implements Closeable {
     }
 
     private static boolean isQuote(char c) {
-        String typed = OddCharacter.typed(c);
+        String typed = Confusables.typed(c);
         return "\"'`".indexOf(c) >= 0 || "\"".equals(typed) || "'".equals(typed);
     }
 
@@ -255,7 +254,7 @@ final class Letters implements Closeable {
             case ' ' -> "a blank";
             case ',' -> "a comma";
             case ';' -> "a semicolon";
-            default -> c > ' ' && c < 0x7f ? "" + (char) c : OddCharacter.named(c);
+            default -> c > ' ' && c < 0x7f ? "" + (char) c : Confusables.named(c);
         };
     }
 

@@ -5,7 +5,7 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.regex.Pattern;
 import kvctl.cli.core.syntax.CommandTable;
-import kvctl.text.OddCharacter;
+import kvctl.text.Confusables;
 
 /** Lines of a key, blanks, and its value, which goes to the end of the line. */
 final class LineEntries implements Entries {
@@ -115,7 +115,7 @@ final class LineEntries implements Entries {
         int odd = hasToldOdd ? -1 : Letters.unseen(value, 0);
         if (odd >= 0) {
             hasToldOdd = true;
-            remarks.add("The value in line " + start.line() + " contains " + OddCharacter.called(value.charAt(odd))
+            remarks.add("The value in line " + start.line() + " contains " + Confusables.called(value.charAt(odd))
                     + ", which was kept.");
         }
     }

@@ -10,7 +10,7 @@ import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.Words;
 import kvctl.protocol.Change;
-import kvctl.protocol.Majority;
+import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -85,7 +85,7 @@ final class NodeRemoveCommand implements Callable<Integer> {
         if (left == 0) {
             throw new UserException(ExitCode.UNSAFE, "'" + name + "' is the last node.", "kvctl cluster down");
         }
-        if (!yes && left < Majority.FEWEST_THAT_SPARE_ONE) {
+        if (!yes && left < QuorumHealth.FEWEST_THAT_SPARE_ONE) {
             throw new UserException(
                     ExitCode.UNSAFE,
                     "Only " + Words.count(left, "node") + " would remain: the loss of one more would stop groups.",

@@ -30,7 +30,7 @@ import kvctl.protocol.SymbolicLinks;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.FileError;
-import kvctl.text.SavedText;
+import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
 
 /**
@@ -200,7 +200,7 @@ final class Recorder implements TypedLines {
 
     private void copy(Path script) {
         try {
-            write(SavedText.read(script).stripTrailing());
+            write(TextDecoder.read(script).stripTrailing());
             lines++;
             change = Effect.CHANGES;
             changedNs = System.nanoTime();

@@ -24,7 +24,7 @@ import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.text.ExitCode;
 import kvctl.text.FileError;
-import kvctl.text.SavedText;
+import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
 import picocli.CommandLine.ITypeConverter;
 
@@ -107,7 +107,7 @@ public final class Script {
         Path path = Path.of(file);
         try {
             if (Files.isRegularFile(path)) { // Half a script should not have run when it turns out that it is no text.
-                try (Reader whole = new SavedText(Files.newInputStream(path))) {
+                try (Reader whole = new TextDecoder(Files.newInputStream(path))) {
                     whole.transferTo(Writer.nullWriter());
                 }
             }
@@ -123,7 +123,7 @@ public final class Script {
     }
 
     private void fail(String source, IOException e) {
-        if (e instanceof SavedText.Unreadable text) {
+        if (e instanceof TextDecoder.Unreadable text) {
             shell.at(new Position(source, text.line(), "", Tokenizer.split(""), text.column() - 1));
             fail(UserException.usage(capital(text.getMessage()) + ".", null));
             shell.at(null);
@@ -150,7 +150,7 @@ public final class Script {
     }
 
     private static BufferedReader lines(InputStream in) {
-        return new BufferedReader(new SavedText(in));
+        return new BufferedReader(new TextDecoder(in));
     }
 
     private void run(String source, BufferedReader lines) {

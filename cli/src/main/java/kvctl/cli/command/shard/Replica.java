@@ -7,7 +7,7 @@ import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.Words;
 import kvctl.protocol.Change;
-import kvctl.protocol.Majority;
+import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -149,7 +149,7 @@ public final class Replica {
                     && !isPlan()
                     && next.size()
                             < Math.min(
-                                    Majority.FEWEST_THAT_SPARE_ONE,
+                                    QuorumHealth.FEWEST_THAT_SPARE_ONE,
                                     group.nodeIds().size())) {
                 throw new UserException(
                         ExitCode.UNSAFE,

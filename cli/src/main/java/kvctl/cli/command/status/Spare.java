@@ -9,7 +9,7 @@ import java.util.stream.Collectors;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Walls;
 import kvctl.protocol.FaultStatus;
-import kvctl.protocol.Majority;
+import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 
 /**
@@ -17,7 +17,7 @@ import kvctl.protocol.ShardMap;
  *
  * @param walls what keeps its nodes from each other, if faults do; else empty
  */
-public record Spare(String group, Majority quorum, String walls) {
+public record Spare(String group, QuorumHealth quorum, String walls) {
     private static final int NAMES_MOST = 6;
 
     public static Spare of(ClusterView view, ShardMap.Group group) {
@@ -54,7 +54,7 @@ public record Spare(String group, Majority quorum, String walls) {
     }
 
     /** All that is known of a group whose program tells no roles. */
-    public static String untold(Majority quorum) {
+    public static String untold(QuorumHealth quorum) {
         return quorum.together() + " of " + quorum.members()
                 + " nodes run and reach each other; the program tells no roles";
     }

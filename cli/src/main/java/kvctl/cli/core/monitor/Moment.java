@@ -11,8 +11,8 @@ import kvctl.cluster.view.Walls;
 import kvctl.protocol.EntryText;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
-import kvctl.protocol.Majority;
 import kvctl.protocol.NodeSight;
+import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
 import kvctl.protocol.Voice;
@@ -76,8 +76,8 @@ public record Moment(String cluster, ShardMap map, Map<Integer, Seen> nodes, Lis
     }
 
     /** What the group can still decide. */
-    public Majority quorum(ShardMap.Group group) {
-        return Majority.of(group, replicas(group.groupId()), Walls.rules(inForce(), false));
+    public QuorumHealth quorum(ShardMap.Group group) {
+        return QuorumHealth.of(group, replicas(group.groupId()), Walls.rules(inForce(), false));
     }
 
     /** Of the nodes that answer, by id. */

@@ -14,7 +14,7 @@ import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.Home;
 import kvctl.text.ExitCode;
 import kvctl.text.FileError;
-import kvctl.text.SavedText;
+import kvctl.text.TextDecoder;
 import kvctl.text.Tokens;
 import kvctl.text.UserException;
 
@@ -77,7 +77,7 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
         String file = settings.access().tokenFile();
         try {
             return new Credentials(
-                    file == null ? found.token() : Tokens.first(SavedText.read(Path.of(file))),
+                    file == null ? found.token() : Tokens.first(TextDecoder.read(Path.of(file))),
                     settings.access().tls() == null
                             ? found.folder()
                             : Path.of(settings.access().tls()));

@@ -5,7 +5,7 @@ import java.util.List;
 import kvctl.protocol.Limits;
 import kvctl.protocol.SizeText;
 import kvctl.text.Bytes;
-import kvctl.text.OddCharacter;
+import kvctl.text.Confusables;
 
 /**
  * The one grammar of command lines in the REPL, in {@code -e}, in scripts and on stdin.
@@ -203,7 +203,7 @@ public final class Tokenizer {
             } else if ((c == '\'' || c == '"') && followsOption(start)) {
                 readQuoted(c);
             } else if (ODD_QUOTES.indexOf(c) >= 0 && (at == start || followsOption(start))) {
-                bad(OddCharacter.named(c) + ODD_QUOTE, at);
+                bad(Confusables.named(c) + ODD_QUOTE, at);
             } else if (!refusesInvisible()) {
                 word.append(c);
                 at++;
@@ -222,7 +222,7 @@ public final class Tokenizer {
     private void refuseOddDash() {
         int odd = oddDash(source, at);
         if (odd >= 0) {
-            bad(OddCharacter.named(source.charAt(odd)) + NO_OPTION + ", or the word in quotes", odd);
+            bad(Confusables.named(source.charAt(odd)) + NO_OPTION + ", or the word in quotes", odd);
         }
     }
 
@@ -244,14 +244,14 @@ public final class Tokenizer {
     public static String oddOption(String word) {
         int odd = oddDash(word, 0);
         boolean hadQuotes = word.chars().anyMatch(Tokenizer::isBlank);
-        return odd < 0 || hadQuotes ? null : OddCharacter.named(word.charAt(odd)) + NO_OPTION;
+        return odd < 0 || hadQuotes ? null : Confusables.named(word.charAt(odd)) + NO_OPTION;
     }
 
     private boolean refusesInvisible() {
         char c = source.charAt(at);
         boolean isInvisible = Unseen.isInvisible(c);
         if (isInvisible) {
-            bad("an invisible " + OddCharacter.named(c) + " is here: delete it, or write the word in quotes", at);
+            bad("an invisible " + Confusables.named(c) + " is here: delete it, or write the word in quotes", at);
         }
         return isInvisible;
     }
@@ -389,7 +389,7 @@ public final class Tokenizer {
     public static String oddEnd(String text, int open) {
         for (int i = open; i < text.length(); i++) {
             if (ODD_QUOTES.indexOf(text.charAt(i)) >= 0) {
-                return OddCharacter.named(text.charAt(i));
+                return Confusables.named(text.charAt(i));
             }
         }
         return null;

@@ -1,6 +1,6 @@
 package kvctl.cli.core.syntax;
 
-import kvctl.text.OddCharacter;
+import kvctl.text.Confusables;
 
 /** Characters in a word that nobody sees, and that make another word of it. Stateless. */
 public final class Unseen {
@@ -15,7 +15,7 @@ public final class Unseen {
         for (int i = 0; i < word.length(); i++) {
             char c = word.charAt(i);
             if (isInvisible(c) || c != ' ' && Character.isSpaceChar(c)) {
-                return "it contains an invisible " + OddCharacter.named(c);
+                return "it contains an invisible " + Confusables.named(c);
             }
         }
         return null;

@@ -12,8 +12,8 @@ import kvctl.cli.core.monitor.NodeLook;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.TextWidth;
-import kvctl.protocol.Majority;
 import kvctl.protocol.NodeSight.Replica;
+import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 
@@ -106,7 +106,7 @@ final class LogDrawing {
     }
 
     private boolean isUntold(Map<ShardMap.Node, NodeLook> looks) {
-        return Majority.areUntold(looks.values().stream()
+        return QuorumHealth.areUntold(looks.values().stream()
                 .map(look -> look.replica(group.groupId()))
                 .filter(Objects::nonNull)
                 .toList());

@@ -19,9 +19,9 @@ import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.syntax.Words;
 import kvctl.cli.ui.top.Keystrokes.Deed;
 import kvctl.protocol.Fault;
-import kvctl.protocol.Majority;
 import kvctl.protocol.NodeSight.Event;
 import kvctl.protocol.NodeSight.Replica;
+import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Bytes;
@@ -162,7 +162,7 @@ public final class TopDrawing {
                 .max()
                 .orElse(0);
         String head = TextWidth.fit(group.name(), names) + " ".repeat(GAP);
-        Majority quorum = now.quorum(group);
+        QuorumHealth quorum = now.quorum(group);
         if (quorum.isUntold() || now.map().isOfPrograms() && now.up() == 0) {
             String reach = quorum.isUntold() ? Spare.untold(quorum) : "no program responds";
             return console.paint(Ink.BOLD, head) + TextWidth.cut(reach, columns - TextWidth.of(head));

@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import kvctl.text.FileError;
-import kvctl.text.SavedText;
+import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
 
 /**
@@ -67,7 +67,7 @@ record SavedResult(String file, Map<String, Object> fields) {
 
     private static String text(Path file) {
         try {
-            return SavedText.read(file);
+            return TextDecoder.read(file);
         } catch (NoSuchFileException e) {
             throw UserException.usage("There is no file " + file + ".", null);
         } catch (IOException e) {

@@ -16,8 +16,8 @@ import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
-import kvctl.protocol.Majority;
 import kvctl.protocol.NodeStatus;
+import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.Test;
 
@@ -121,12 +121,12 @@ final class StatusTest {
                 .endsWith("\ng1 has lost its majority: only 1 of 3 nodes is available. Writes wait for 1 more.\n");
         assertThat(shown(alone, Format.JSON)).contains(",\"can_lose\":-1}");
         assertThat(Spare.sentences(List.of(
-                        new Spare("a", new Majority(1, 5, 5, 3, false), ""),
-                        new Spare("b", new Majority(1, 5, 5, 3, false), ""))))
+                        new Spare("a", new QuorumHealth(1, 5, 5, 3, false), ""),
+                        new Spare("b", new QuorumHealth(1, 5, 5, 3, false), ""))))
                 .containsExactly("Each group can lose 2 more nodes.");
         assertThat(Spare.sentences(List.of(
-                        new Spare("a", new Majority(1, 2, 3, 2, false), ""),
-                        new Spare("b", new Majority(1, 3, 3, 2, false), ""))))
+                        new Spare("a", new QuorumHealth(1, 2, 3, 2, false), ""),
+                        new Spare("b", new QuorumHealth(1, 3, 3, 2, false), ""))))
                 .containsExactly("b can lose 1 more node.", "a can't lose another node: writes would wait.");
     }
 

@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
-import kvctl.protocol.LocalPort;
+import kvctl.protocol.PortOwner;
 
 /** Where a program listens. Both questions block for a moment. */
 final class Listening {
@@ -31,7 +31,7 @@ final class Listening {
 
     /** A port on which other machines reach the process or one that it has started; known on Linux only. */
     static Optional<Integer> exposedPort(Process process, int ownPort) {
-        Map<String, Integer> exposed = LocalPort.exposed();
+        Map<String, Integer> exposed = PortOwner.exposed();
         if (exposed.isEmpty() || exposed.containsValue(ownPort)) {
             return exposed.isEmpty() ? Optional.empty() : Optional.of(ownPort);
         }

@@ -10,13 +10,13 @@ import java.util.List;
  * is fine. That it does not fit proves nothing: the index in the answer to a repeated write is that of the first try, which,
  * after a move of the shard, stands in another group's log.
  */
-final class Witness {
+final class LogOrderChecker {
     /** An index is that of a write, of a cas or delete that changed nothing, or of all reads that saw it applied. */
     private static final Comparator<Operation> LOG = Comparator.comparingLong(Operation::index)
             .thenComparing(Operation::write, Comparator.reverseOrder())
             .thenComparingLong(Operation::startNs);
 
-    private Witness() {}
+    private LogOrderChecker() {}
 
     /** True: the order of the log explains the key. False: it does not, or isn't known. */
     static boolean explains(List<Operation> operations) {

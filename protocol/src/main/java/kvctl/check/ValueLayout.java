@@ -11,7 +11,7 @@ import java.util.Set;
  * jepsen.independent has it, and a version before the value, {@code [version value]}, as in the tests of etcd, whose calls
  * don't know it yet and have {@code nil} there.
  */
-record Shape(boolean keyed, boolean versioned) {
+record ValueLayout(boolean keyed, boolean versioned) {
     private static final Set<String> VERSIONED = Set.of("value", "version");
 
     /**
@@ -51,16 +51,16 @@ record Shape(boolean keyed, boolean versioned) {
         }
     }
 
-    static Shape of(List<Event> events) throws HistoryFormatException {
+    static ValueLayout of(List<Event> events) throws HistoryFormatException {
         Votes votes = new Votes();
         for (Event event : events) {
             if (event.word("type").equals("invoke")) {
                 votes.call(event, EventHistory.kind(event));
             }
         }
-        Shape shape = new Shape(Boolean.TRUE.equals(votes.keyed), Boolean.TRUE.equals(votes.versioned));
-        boolean isTold = shape.isVersionToldByWrites(events) || events.stream().anyMatch(Shape::isVersionNamed);
-        return new Shape(shape.keyed, shape.versioned || isTold);
+        ValueLayout shape = new ValueLayout(Boolean.TRUE.equals(votes.keyed), Boolean.TRUE.equals(votes.versioned));
+        boolean isTold = shape.isVersionToldByWrites(events) || events.stream().anyMatch(ValueLayout::isVersionNamed);
+        return new ValueLayout(shape.keyed, shape.versioned || isTold);
     }
 
     /** An answer may be {@code {:value 7, :version 1}}, behind a key or not. */
@@ -74,7 +74,7 @@ record Shape(boolean keyed, boolean versioned) {
     private static Map<String, Object> named(Map<?, ?> map) {
         Map<String, Object> fields = new HashMap<>();
         map.forEach((name, value) -> fields.put(
-                Event.plain(String.valueOf(name)), value instanceof JsonForm.Field field ? field.value() : value));
+                Event.plain(String.valueOf(name)), value instanceof JsonReader.Field field ? field.value() : value));
         return fields.keySet().equals(VERSIONED) ? fields : Map.of();
     }
 

@@ -8,14 +8,14 @@ import java.util.Map;
 import java.util.TreeSet;
 
 /** The writes of one key that happened or may have happened, by what they leave. A delete leaves null. */
-final class Writers {
+final class WriteIndex {
     /** Writes that replace the value, by start. */
     private final Map<String, List<Operation>> whole = new HashMap<>();
 
     private final Map<String, List<Operation>> appended = new HashMap<>();
     private final TreeSet<Integer> appendedLengths = new TreeSet<>();
 
-    Writers(List<Operation> operations) {
+    WriteIndex(List<Operation> operations) {
         operations.stream()
                 .filter(op -> op.effective() || !op.done())
                 .sorted(Comparator.comparingLong(Operation::startNs))

@@ -13,7 +13,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 
 /** The client's view of the cluster: the newest map, who leads which group as far as known, and the connections. */
-final class Nodes {
+final class ConnectionManager {
     /** What the dispatcher has to know. */
     interface Events {
         /**
@@ -59,7 +59,7 @@ final class Nodes {
     /** Another node was found in that way. */
     private boolean gatesAreMany;
 
-    Nodes(Transport transport, ClientConfig config, Events events) {
+    ConnectionManager(Transport transport, ClientConfig config, Events events) {
         this.transport = transport;
         this.config = config;
         this.events = events;
@@ -265,14 +265,14 @@ final class Nodes {
             @Override
             public void opened(HelloReply.Accepted hello) {
                 if (generation == node.generation) {
-                    Nodes.this.opened(node, hello);
+                    ConnectionManager.this.opened(node, hello);
                 }
             }
 
             @Override
             public void answered(long correlationId, Response response) {
                 if (generation == node.generation) {
-                    Nodes.this.answered(node, correlationId, response);
+                    ConnectionManager.this.answered(node, correlationId, response);
                 }
             }
 

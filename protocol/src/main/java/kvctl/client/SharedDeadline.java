@@ -8,9 +8,9 @@ import java.util.function.BooleanSupplier;
  * @param untilMs on the transport's clock
  * @param gone may be asked by any thread
  */
-record Task(long untilMs, BooleanSupplier gone) {
+record SharedDeadline(long untilMs, BooleanSupplier gone) {
     /** The task of a request that stands alone. */
-    static final Task NONE = new Task(Long.MAX_VALUE, () -> false);
+    static final SharedDeadline NONE = new SharedDeadline(Long.MAX_VALUE, () -> false);
 
     boolean isOver(long nowMs) {
         return nowMs >= untilMs || gone.getAsBoolean();

@@ -14,7 +14,7 @@ import java.util.Map;
  * @param needed how many of them must be together
  * @param isUntold its nodes run a program that says nothing of roles, so nobody knows what it can decide
  */
-public record Majority(int leaderId, int together, int members, int needed, boolean isUntold) {
+public record QuorumHealth(int leaderId, int together, int members, int needed, boolean isUntold) {
     /** The size of the smallest group that can lose a node. */
     public static final int FEWEST_THAT_SPARE_ONE = 3;
 
@@ -22,7 +22,8 @@ public record Majority(int leaderId, int together, int members, int needed, bool
      * @param voices of its replicas that answer, by node id
      * @param faults rules that are in force
      */
-    public static Majority of(ShardMap.Group group, Map<Integer, ? extends Voice> voices, Collection<Fault> faults) {
+    public static QuorumHealth of(
+            ShardMap.Group group, Map<Integer, ? extends Voice> voices, Collection<Fault> faults) {
         Integer leader = Voice.leader(voices);
         List<Integer> able = group.nodeIds().stream()
                 .filter(id ->
@@ -33,7 +34,7 @@ public record Majority(int leaderId, int together, int members, int needed, bool
                 : (int) able.stream()
                         .filter(id -> voices.get(id).leaderId() == leader && !part(faults, leader, id))
                         .count();
-        return new Majority(
+        return new QuorumHealth(
                 leader == null ? 0 : leader,
                 together,
                 group.nodeIds().size(),

@@ -11,18 +11,18 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 
 /** A secret goes to a port of this machine only if it is not another user's. */
-class LocalPortTest {
+class PortOwnerTest {
     private static final byte[] LOOPBACK = {127, 0, 0, 1};
     private static final String EXACT = "0100007F";
     private static final String MAPPED = "0000000000000000FFFF00000100007F";
     private static final String ALL = "00000000000000000000000000000000";
 
-    private static boolean isOurs(LocalPort... listeners) {
-        return LocalPort.isHeldBy(1000, List.of(listeners), LOOPBACK);
+    private static boolean isOurs(PortOwner... listeners) {
+        return PortOwner.isHeldBy(1000, List.of(listeners), LOOPBACK);
     }
 
-    private static LocalPort of(String address, int userId) {
-        return new LocalPort(address, userId, "1");
+    private static PortOwner of(String address, int userId) {
+        return new PortOwner(address, userId, "1");
     }
 
     @Test
@@ -38,7 +38,7 @@ class LocalPortTest {
         assertThat(isOurs(of(ALL, 1001), of(MAPPED, 1000))).isTrue();
         assertThat(isOurs(of(ALL, 1000), of(EXACT, 1001))).isFalse();
         assertThat(isOurs(of(ALL, 1001))).isFalse();
-        assertThat(LocalPort.isHeldBy(5, List.of(of("00000000000000000000000001000000", 5)), new byte[] {
+        assertThat(PortOwner.isHeldBy(5, List.of(of("00000000000000000000000001000000", 5)), new byte[] {
                     0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1
                 }))
                 .isTrue();
@@ -50,16 +50,16 @@ class LocalPortTest {
         int port;
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
             port = socket.getLocalPort();
-            assertThat(LocalPort.isOurs("localhost", port)).isTrue();
-            assertThat(LocalPort.isOurs("127.0.0.2", port))
+            assertThat(PortOwner.isOurs("localhost", port)).isTrue();
+            assertThat(PortOwner.isOurs("127.0.0.2", port))
                     .as("another address")
                     .isFalse();
-            assertThat(LocalPort.listeners(port)).hasSize(1);
+            assertThat(PortOwner.listeners(port)).hasSize(1);
         }
-        assertThat(LocalPort.isOurs("127.0.0.1", port)).isFalse();
-        assertThat(LocalPort.isOurs("192.0.2.1", port)).isTrue();
+        assertThat(PortOwner.isOurs("127.0.0.1", port)).isFalse();
+        assertThat(PortOwner.isOurs("192.0.2.1", port)).isTrue();
         try (ServerSocket all = new ServerSocket(0)) {
-            assertThat(LocalPort.isOurs("127.0.0.1", all.getLocalPort())).isTrue();
+            assertThat(PortOwner.isOurs("127.0.0.1", all.getLocalPort())).isTrue();
         }
     }
 }

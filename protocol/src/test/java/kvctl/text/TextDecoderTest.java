@@ -17,7 +17,7 @@ import java.nio.charset.Charset;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-final class SavedTextTest {
+final class TextDecoderTest {
     /** Longer than the buffers, so that characters are cut at their ends. */
     private static final String LONG = "put k \u00fc\u20ac\ud83d\ude00\r\n".repeat(5_000);
 
@@ -50,7 +50,7 @@ final class SavedTextTest {
     @Test
     void aLineOfAPipeIsReadBeforeTheNextOneIsThere() throws IOException {
         try (PipedOutputStream out = new PipedOutputStream();
-                BufferedReader lines = new BufferedReader(new SavedText(new PipedInputStream(out)))) {
+                BufferedReader lines = new BufferedReader(new TextDecoder(new PipedInputStream(out)))) {
             for (String line : List.of("get a", "get \u20ac")) {
                 assertThat(lines.ready()).isFalse();
                 out.write((line + "\n").getBytes(UTF_8));
@@ -62,7 +62,7 @@ final class SavedTextTest {
 
     private static String read(byte[] bytes) throws IOException {
         int cut = Math.min(1, bytes.length); // A stream may give less than it is asked for.
-        try (SavedText text = new SavedText(new SequenceInputStream(
+        try (TextDecoder text = new TextDecoder(new SequenceInputStream(
                 new ByteArrayInputStream(bytes, 0, cut), new ByteArrayInputStream(bytes, cut, bytes.length - cut)))) {
             StringBuilder all = new StringBuilder();
             for (int c = text.read(); c >= 0; c = text.read()) {
@@ -73,7 +73,7 @@ final class SavedTextTest {
     }
 
     private static void assertRefused(byte[] bytes, int line, int column, String message) {
-        SavedText.Unreadable refused = catchThrowableOfType(SavedText.Unreadable.class, () -> read(bytes));
+        TextDecoder.Unreadable refused = catchThrowableOfType(TextDecoder.Unreadable.class, () -> read(bytes));
         assertThat(refused).hasMessageContaining(message);
         assertThat(List.of(refused.line(), refused.column())).containsExactly(line, column);
     }

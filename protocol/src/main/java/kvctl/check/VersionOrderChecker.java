@@ -10,7 +10,7 @@ import java.util.TreeMap;
  * behind the write it saw. What is left to check is that this one order fits the model and the times. What is wrong whatever the unknown writes did is found first. Where that is not enough to know (unknown
  * writes that can be placed in several ways) it says nothing and leaves the key to {@link Search}.
  */
-final class Versioned {
+final class VersionOrderChecker {
     /** What a key was from one version to the next. */
     private static final class Span {
         /** Null: the version was seen, but who wrote it must be found among the unknown writes. */
@@ -28,7 +28,7 @@ final class Versioned {
     private final List<Operation> unknown = new ArrayList<>();
     private final List<Operation> missing = new ArrayList<>();
 
-    Versioned(String key) {
+    VersionOrderChecker(String key) {
         this.key = key;
     }
 
@@ -39,7 +39,7 @@ final class Versioned {
                 return null;
             }
         }
-        Versioned check = new Versioned(key);
+        VersionOrderChecker check = new VersionOrderChecker(key);
         Verdict verdict = check.sort(operations);
         if (verdict.equals(Verdict.OK)) {
             verdict = check.compare();
@@ -67,7 +67,7 @@ final class Versioned {
 
     /** The check without times: whether the key had at some time what each answer tells, be it long ago. */
     static Verdict existed(String key, List<Operation> operations) {
-        Versioned check = new Versioned(key);
+        VersionOrderChecker check = new VersionOrderChecker(key);
         Verdict verdict = check.sort(operations);
         if (verdict.equals(Verdict.OK)) {
             verdict = check.compare();

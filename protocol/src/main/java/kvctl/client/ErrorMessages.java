@@ -15,10 +15,10 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
 
 /** What a user is told when a call fails: what happened, where, what to do; one line. */
-final class Failures {
+final class ErrorMessages {
     private static final int KEY_SHOWN = 40;
 
-    private Failures() {}
+    private ErrorMessages() {}
 
     /** The failure behind what a future or a callback holds; anything that is none is a bug. */
     static KvException behind(Throwable thrown) {
@@ -108,7 +108,7 @@ final class Failures {
     }
 
     /** The time is over, or the only node that could answer is not there. */
-    static KvException atDeadline(Call call, Nodes nodes, long nowMs) {
+    static KvException atDeadline(Call call, ConnectionManager nodes, long nowMs) {
         if (call.write && call.exposed > 0) {
             return unknown(
                     call,
@@ -157,7 +157,7 @@ final class Failures {
     }
 
     /** The shard has no owner, or its owner is gone from the map since the call was there. */
-    private static KvException nobody(Call call, Nodes nodes, long nowMs) {
+    private static KvException nobody(Call call, ConnectionManager nodes, long nowMs) {
         if (call.shardId < 0) {
             return KvException.definite(KvException.Code.BAD_REQUEST, name(call) + " no longer exists.");
         }
@@ -172,7 +172,7 @@ final class Failures {
     }
 
     /** Whoever was asked last does not serve the shard: it is on its way, or the map is behind. */
-    private static KvException notServed(Call call, Nodes nodes, long nowMs) {
+    private static KvException notServed(Call call, ConnectionManager nodes, long nowMs) {
         ShardMap.Group owner = nodes.map().owner(call.shardId);
         ShardMap.Group target = nodes.map().taker(call.shardId);
         boolean moves = target != null;
@@ -228,7 +228,7 @@ final class Failures {
         return call.key == null ? "kvctl shards" : "kvctl get " + shown(call.key);
     }
 
-    private static KvException noMap(Call call, Nodes nodes, long nowMs) {
+    private static KvException noMap(Call call, ConnectionManager nodes, long nowMs) {
         List<NodeLink> endpoints = nodes.endpoints();
         KvException.Code code = KvException.Code.UNREACHABLE;
         for (NodeLink endpoint : endpoints) {
@@ -266,7 +266,7 @@ final class Failures {
                 null);
     }
 
-    private static KvException noLeader(Call call, Nodes nodes, long nowMs) {
+    private static KvException noLeader(Call call, ConnectionManager nodes, long nowMs) {
         List<NodeLink> answering = new ArrayList<>();
         List<NodeLink> down = new ArrayList<>();
         ShardMap.Group group = nodes.group(call.groupId);

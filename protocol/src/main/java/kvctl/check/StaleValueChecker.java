@@ -14,7 +14,7 @@ import java.util.function.ToLongFunction;
  * if each that did was over before another value was there, and that before the operation was called. Only convicts: where
  * it finds nothing, {@link Search} may still find that there is no order.
  */
-final class LastWrite {
+final class StaleValueChecker {
     /** The value that an append leaves; only its end is known. */
     private static final Object LONGER = new Object();
 
@@ -52,7 +52,7 @@ final class LastWrite {
     }
 
     private final String key;
-    private final Writers writers;
+    private final WriteIndex writers;
 
     /** Those that surely happened, by end, and what was known when each of them was over. */
     private final List<Operation> over;
@@ -62,12 +62,12 @@ final class LastWrite {
     /** Appends of which it was looked at what they found. */
     private final Set<Call> followed = new HashSet<>();
 
-    private LastWrite(String key, List<Operation> operations) {
+    private StaleValueChecker(String key, List<Operation> operations) {
         this.key = key;
         List<Operation> writes = new ArrayList<>(operations);
         Call nothing = Call.delete(History.NOBODY, key, Long.MIN_VALUE); // As if what was there at first was deleted.
         writes.add(nothing.written(Long.MIN_VALUE, Operation.NOT_TOLD));
-        this.writers = new Writers(writes);
+        this.writers = new WriteIndex(writes);
         this.over = operations.stream()
                 .filter(op -> happened(op) || op.done() && op.kind() != Operation.Kind.CAS)
                 .sorted(Comparator.comparingLong(Operation::endNs))
@@ -83,9 +83,9 @@ final class LastWrite {
         }
     }
 
-    /** @param operations as {@link Observed} leaves them. @return null: nothing was found */
+    /** @param operations as {@link ObservedWrites} leaves them. @return null: nothing was found */
     static Verdict check(String key, List<Operation> operations) {
-        LastWrite check = new LastWrite(key, operations);
+        StaleValueChecker check = new StaleValueChecker(key, operations);
         for (Operation op : operations) {
             Sight sight = Sight.of(op);
             Verdict verdict = sight == null ? null : check.follow(sight);

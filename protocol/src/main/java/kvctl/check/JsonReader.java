@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
  * Reads JSON. Strings are String, integers Long, other numbers {@link Edn.Word}, arrays List, and objects a Map of
  * {@link Field}.
  */
-final class JsonForm {
+final class JsonReader {
     private static final int DEPTH_MAX = 32;
     private static final String ENDS = ",:\"[]{}";
     private static final Pattern NUMBER = Pattern.compile("-?[0-9]+([.][0-9]+)?([eE][-+]?[0-9]+)?");
@@ -24,15 +24,15 @@ final class JsonForm {
         }
     }
 
-    private final Text text;
+    private final SourceReader text;
     private int depth;
 
-    JsonForm(Text text) {
+    JsonReader(SourceReader text) {
         this.text = text;
     }
 
     int skip() throws IOException {
-        while (text.isAtFence() || text.peek() != Text.END && Character.isWhitespace(text.peek())) {
+        while (text.isAtFence() || text.peek() != SourceReader.END && Character.isWhitespace(text.peek())) {
             if (text.isAtFence()) {
                 text.skipLine();
             } else {
@@ -113,7 +113,7 @@ final class JsonForm {
             if (NUMBER.matcher(word).matches()) {
                 return new Edn.Word(word);
             }
-            throw unexpected(line, column, word.isEmpty() ? Text.shown(text.peek()) : "'" + word + "'");
+            throw unexpected(line, column, word.isEmpty() ? SourceReader.shown(text.peek()) : "'" + word + "'");
         }
     }
 

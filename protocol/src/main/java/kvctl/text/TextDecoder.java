@@ -18,7 +18,7 @@ import java.util.Locale;
  * refused with their place, because which code page they are of can only be guessed. Takes no more of a stream than is there,
  * so that a pipe can be read line by line.
  */
-public final class SavedText extends Reader {
+public final class TextDecoder extends Reader {
     private static final char MARK = '\ufeff';
     private static final int GZIP = 0x1f8b;
     private static final int ZIP = 0x504b0304;
@@ -57,13 +57,13 @@ public final class SavedText extends Reader {
     private int column = 1;
     private boolean isBehindReturn;
 
-    public SavedText(InputStream in) {
+    public TextDecoder(InputStream in) {
         this.in = in;
     }
 
     /** All of a file. */
     public static String read(Path file) throws IOException {
-        try (Reader reader = new SavedText(Files.newInputStream(file))) {
+        try (Reader reader = new TextDecoder(Files.newInputStream(file))) {
             StringWriter text = new StringWriter();
             reader.transferTo(text);
             return text.toString();

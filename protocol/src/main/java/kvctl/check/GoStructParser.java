@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
  * Operations of {@link PorcupineHistory} as Go prints them with {@code %v} or {@code %+v}, alone or as a slice. Go shows no end of a
  * string, so what can be read in two ways is refused. Stateless.
  */
-final class GoPrint {
+final class GoStructParser {
     private static final int LINE_CHARS_MAX = 100_000_000;
     private static final int START_CHARS = 20;
     private static final Pattern START = Pattern.compile("\\[\\][a-z]|\\[?\\{(?:ClientId:|Input:|\\{[0-9]|[0-9]+ \\{)");
@@ -31,21 +31,21 @@ final class GoPrint {
     private static final Pattern INPUT = Pattern.compile("(\\S+) (\\S*) (\\S*)");
     private static final Pattern OUTPUT = Pattern.compile("(.*)");
 
-    private GoPrint() {}
+    private GoStructParser() {}
 
     /** Whether this begins so; an EDN map has no such keys. */
-    static boolean isNext(Text text) throws IOException {
+    static boolean isNext(SourceReader text) throws IOException {
         StringBuilder start = new StringBuilder();
-        for (int i = 0; i < START_CHARS && text.peek(i) != Text.END; i++) {
+        for (int i = 0; i < START_CHARS && text.peek(i) != SourceReader.END; i++) {
             start.append((char) text.peek(i));
         }
         return START.matcher(start).lookingAt();
     }
 
-    static HistoryFormat.Reading read(List<Text> texts) throws IOException {
+    static HistoryFormat.Reading read(List<SourceReader> texts) throws IOException {
         PorcupineHistory history = new PorcupineHistory();
-        for (Text text : texts) {
-            while (text.peek() != Text.END) {
+        for (SourceReader text : texts) {
+            while (text.peek() != SourceReader.END) {
                 int line = text.line();
                 read(text.line(LINE_CHARS_MAX), line, text.source(), history);
             }

@@ -12,8 +12,8 @@ import kvctl.protocol.Txn;
  *
  * @param version the highest one that a commit has told
  */
-record TagState(Map<String, Cell> cells, long version) {
-    static final TagState EMPTY = new TagState(Map.of(), 0);
+record TxnModel(Map<String, Cell> cells, long version) {
+    static final TxnModel EMPTY = new TxnModel(Map.of(), 0);
 
     /** The earliest end of a key that has none. */
     static final long NEVER = Long.MAX_VALUE;
@@ -22,14 +22,14 @@ record TagState(Map<String, Cell> cells, long version) {
     record Cell(String value, long version, long earliestEndNs) {}
 
     /** The state after a key has ended. */
-    TagState without(String key) {
+    TxnModel without(String key) {
         Map<String, Cell> rest = new HashMap<>(cells);
         rest.remove(key);
-        return new TagState(rest, version);
+        return new TxnModel(rest, version);
     }
 
     /** The state after an operation, which takes effect if its outcome is unknown; null if its answer is impossible here. */
-    TagState step(TxnOperation op, TxnHistory.Clocks clocks) {
+    TxnModel step(TxnOperation op, TxnHistory.Clocks clocks) {
         if (op.txn() == null) {
             return isRead(op, cells.get(op.key()), clocks) ? this : null;
         }
@@ -84,7 +84,7 @@ record TagState(Map<String, Cell> cells, long version) {
         };
     }
 
-    private TagState written(TxnOperation op, TxnHistory.Clocks clocks) {
+    private TxnModel written(TxnOperation op, TxnHistory.Clocks clocks) {
         Answer answer = op.answer();
         long taken = answer.outcome() == Outcome.COMMITTED ? answer.version() : Operation.NOT_TOLD;
         Map<String, Cell> after = new HashMap<>(cells);
@@ -106,14 +106,14 @@ record TagState(Map<String, Cell> cells, long version) {
             after.compute(key, (same, before) -> cell);
         }
         if (answer.outcome() == Outcome.UNKNOWN) {
-            return new TagState(after, version);
+            return new TxnModel(after, version);
         }
         boolean fits = answer.outcome() == Outcome.COMMITTED && sum == answer.number();
         boolean reportsKeyVersion = !changed
                 && op.txn().isTtlUpdate()
                 && hasVersion(cells.get(TxnOperation.text(op.txn().firstKey())), taken);
         boolean isInOrder = reportsKeyVersion || taken >= version + (changed ? 1 : 0);
-        return fits && isInOrder ? new TagState(after, Math.max(version, taken)) : null;
+        return fits && isInOrder ? new TxnModel(after, Math.max(version, taken)) : null;
     }
 
     /** The key after a write; null: there is none. */

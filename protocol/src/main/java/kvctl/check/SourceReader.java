@@ -3,10 +3,10 @@ package kvctl.check;
 import java.io.IOException;
 import java.io.Reader;
 import java.util.Locale;
-import kvctl.text.OddCharacter;
+import kvctl.text.Confusables;
 
 /** A text, character by character, and where in it one is. */
-final class Text {
+final class SourceReader {
     static final int END = -1;
 
     /** What decoders put where they can't read. */
@@ -23,12 +23,12 @@ final class Text {
     private int line = 1;
     private int column = 1;
 
-    Text(Reader reader) {
+    SourceReader(Reader reader) {
         this(reader, 0);
     }
 
     /** @param source number of the file, from 0 */
-    Text(Reader reader, int source) {
+    SourceReader(Reader reader, int source) {
         this.reader = reader;
         this.source = source;
     }
@@ -91,8 +91,8 @@ final class Text {
     /** Takes this character, or complains. */
     void expect(char wanted, String where) throws IOException {
         if (peek() != wanted) {
-            if (OddCharacter.typed(peek()) != null) {
-                throw error(OddCharacter.advice(peek()));
+            if (Confusables.typed(peek()) != null) {
+                throw error(Confusables.advice(peek()));
             }
             throw error("expected '" + wanted + "' " + where + ", not " + shown(peek()));
         }
@@ -146,7 +146,7 @@ final class Text {
                 throw error("this name or number has more than " + NAME_CHARS_MAX + " characters");
             }
         }
-        int odd = OddCharacter.indexIn(name.toString());
+        int odd = Confusables.indexIn(name.toString());
         if (odd >= 0) {
             throw odd(line, start + odd, name.charAt(odd));
         }
@@ -157,7 +157,7 @@ final class Text {
         return new HistoryFormatException(
                 line,
                 column,
-                OddCharacter.advice(character) + ", or put the whole value between two \" if it is part of the value");
+                Confusables.advice(character) + ", or put the whole value between two \" if it is part of the value");
     }
 
     /** Takes a string in quotes; both formats have the same escapes. */
@@ -171,7 +171,7 @@ final class Text {
         int missedColumn = 0;
         int c = next();
         while (c != '"' && c != END) {
-            if (missed == 0 && "\"".equals(OddCharacter.typed(c))) {
+            if (missed == 0 && "\"".equals(Confusables.typed(c))) {
                 missed = c;
                 missedLine = line;
                 missedColumn = column - 1;
@@ -181,7 +181,7 @@ final class Text {
         }
         if (missed != 0 && (c == END || Character.isLetterOrDigit(peek()))) { // What ended it began the next string.
             throw new HistoryFormatException(
-                    missedLine, missedColumn, OddCharacter.named(missed) + " does not end a string: type \" instead");
+                    missedLine, missedColumn, Confusables.named(missed) + " does not end a string: type \" instead");
         }
         if (c == END) {
             throw new HistoryFormatException(startLine, startColumn, "the string is never closed");

@@ -9,7 +9,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Answers that no order explains, among so many writes without an answer that a search would try for ever. */
-class LastWriteTest {
+class StaleValueCheckerTest {
     private static final long FEW_STEPS = 20_000;
 
     /** Operations of clients on one key. */

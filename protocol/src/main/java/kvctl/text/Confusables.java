@@ -6,7 +6,7 @@ import java.util.Locale;
  * Characters that look like another one, or like nothing: programs put them into texts that people copy, or in the place
  * of what people type. Names them in messages, and knows what was typed. Stateless.
  */
-public final class OddCharacter {
+public final class Confusables {
     private static final String DOUBLE_QUOTES = "\u201c\u201d\u201e\u201f\u00ab\u00bb\u2033";
     private static final String SINGLE_QUOTES = "\u2018\u2019\u201a\u201b\u2039\u203a\u2032";
     private static final String DASHES = "\u2010\u2011\u2012\u2013\u2015\u2212";
@@ -14,7 +14,7 @@ public final class OddCharacter {
     /** Some fonts have one character for such letters, which stays when text is copied from a PDF. */
     private static final String[] LIGATURES = {"ff", "fi", "fl", "ffi", "ffl", "st", "st"};
 
-    private OddCharacter() {}
+    private Confusables() {}
 
     /** The character and its number; the number alone if it can't be seen. */
     public static String named(int character) {
@@ -29,7 +29,7 @@ public final class OddCharacter {
     public static String firstIn(String text) {
         return text.codePoints()
                 .filter(character -> character > 0x7e)
-                .mapToObj(OddCharacter::named)
+                .mapToObj(Confusables::named)
                 .findFirst()
                 .orElse(null);
     }

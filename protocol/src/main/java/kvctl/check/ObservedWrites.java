@@ -15,16 +15,16 @@ import java.util.Set;
  * <p>A value was made by a last write, which stands at its end, from the value before. If only one write of the key can be
  * the last, it was, and so on with the value before.
  */
-final class Observed {
-    private final Writers writers;
+final class ObservedWrites {
+    private final WriteIndex writers;
 
     /** Writes that somebody saw. */
     private final Set<Call> seen = new HashSet<>();
 
     private final Map<Call, Long> ends = new LinkedHashMap<>();
 
-    private Observed(List<Operation> operations) {
-        this.writers = new Writers(operations);
+    private ObservedWrites(List<Operation> operations) {
+        this.writers = new WriteIndex(operations);
     }
 
     /** The operations; unknown writes that were seen have an end. */
@@ -32,7 +32,7 @@ final class Observed {
         if (operations.stream().allMatch(Operation::done)) {
             return operations;
         }
-        Observed observed = new Observed(operations);
+        ObservedWrites observed = new ObservedWrites(operations);
         operations.stream()
                 .filter(op -> op.done() && op.value() != null)
                 .sorted(Comparator.comparingLong(Operation::endNs))

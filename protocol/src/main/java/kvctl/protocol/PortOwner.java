@@ -22,7 +22,7 @@ import java.util.Map;
  * @param userId of the process; 0: root
  * @param inode of its socket
  */
-public record LocalPort(String address, long userId, String inode) {
+public record PortOwner(String address, long userId, String inode) {
     private static final Path TABLE = Path.of("/proc/net/tcp");
     private static final Path TABLE_6 = Path.of("/proc/net/tcp6");
     private static final String LISTENING = "0A";
@@ -34,13 +34,13 @@ public record LocalPort(String address, long userId, String inode) {
     private static final int PIECE_BYTES = 128;
 
     /** All who listen on the port, on whichever address; empty where the system does not tell. */
-    public static List<LocalPort> listeners(int port) {
-        List<LocalPort> all = new ArrayList<>();
+    public static List<PortOwner> listeners(int port) {
+        List<PortOwner> all = new ArrayList<>();
         String suffix = String.format(Locale.ROOT, ":%04X", port);
         for (Path table : List.of(TABLE, TABLE_6)) {
             try {
                 for (String line : Files.readAllLines(table, StandardCharsets.US_ASCII)) {
-                    LocalPort found = of(line, suffix);
+                    PortOwner found = of(line, suffix);
                     if (found != null) {
                         all.add(found);
                     }
@@ -59,7 +59,7 @@ public record LocalPort(String address, long userId, String inode) {
             try (InputStream in = new BufferedInputStream(new FileInputStream(table.toFile()), PIECE_BYTES)) {
                 line(in); // the names of the columns
                 for (String line = line(in); line.contains(" " + LISTENING + " "); line = line(in)) {
-                    LocalPort found = of(line, "");
+                    PortOwner found = of(line, "");
                     String[] place = found.address.split(":", 2);
                     if (!place[0].matches(LOOPBACK)) {
                         ports.put(found.inode, Integer.parseInt(place[1], 16));
@@ -73,10 +73,10 @@ public record LocalPort(String address, long userId, String inode) {
     }
 
     /** The socket of a line if it listens on a port with that ending, else null. */
-    private static LocalPort of(String line, String suffix) {
+    private static PortOwner of(String line, String suffix) {
         String[] fields = line.strip().split("\\s+");
         return fields.length > 9 && fields[1].endsWith(suffix) && fields[3].equals(LISTENING)
-                ? new LocalPort(
+                ? new PortOwner(
                         fields[1].substring(0, fields[1].length() - suffix.length()),
                         Long.parseLong(fields[7]),
                         fields[9])
@@ -87,13 +87,13 @@ public record LocalPort(String address, long userId, String inode) {
      * The one who listens on the port at that very address, or null. The tables begin with sockets that listen, and are read only as far
      * as he stands: to come to their end takes the system milliseconds, and a program may open many connections at once.
      */
-    private static LocalPort listener(String exact, int port) {
+    private static PortOwner listener(String exact, int port) {
         String suffix = String.format(Locale.ROOT, ":%04X", port);
         for (Path table : List.of(TABLE_6, TABLE)) {
             try (InputStream in = new BufferedInputStream(new FileInputStream(table.toFile()), PIECE_BYTES)) {
                 line(in); // the names of the columns
                 for (String line = line(in); line.contains(" " + LISTENING + " "); line = line(in)) {
-                    LocalPort found = of(line, suffix);
+                    PortOwner found = of(line, suffix);
                     if (found != null && found.address.endsWith(exact)) {
                         return found;
                     }
@@ -125,7 +125,7 @@ public record LocalPort(String address, long userId, String inode) {
                 return true;
             }
             int self = (Integer) Files.getAttribute(Path.of("/proc/self"), "unix:uid");
-            LocalPort exact = listener(hexadecimal(address.getAddress()), port);
+            PortOwner exact = listener(hexadecimal(address.getAddress()), port);
             return isHeldBy(self, exact == null ? listeners(port) : List.of(exact), address.getAddress());
         } catch (UnknownHostException e) {
             return true; // Nobody will be reached.
@@ -135,9 +135,9 @@ public record LocalPort(String address, long userId, String inode) {
     }
 
     /** Who listens on the very address gets its connections; only without him those that listen on all. */
-    static boolean isHeldBy(long userId, List<LocalPort> listeners, byte[] address) {
+    static boolean isHeldBy(long userId, List<PortOwner> listeners, byte[] address) {
         String exact = hexadecimal(address);
-        List<LocalPort> holders =
+        List<PortOwner> holders =
                 listeners.stream().filter(each -> each.address.endsWith(exact)).toList();
         if (holders.isEmpty()) {
             holders = listeners.stream()

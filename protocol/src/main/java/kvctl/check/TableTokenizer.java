@@ -4,11 +4,11 @@ import java.io.IOException;
 import java.io.StringReader;
 import java.util.ArrayList;
 import java.util.List;
-import kvctl.text.OddCharacter;
+import kvctl.text.Confusables;
 
 /** The cells of a line of a table: where they end, and what stands in them. Stateless. */
-final class Cells {
-    private Cells() {}
+final class TableTokenizer {
+    private TableTokenizer() {}
 
     /** Cuts a line at separators that are in no string, list or map; a tab is in none. */
     static List<String> of(String row, char separator) {
@@ -84,7 +84,7 @@ final class Cells {
                 return cells;
             }
         }
-        return cells.stream().map(Cells::unquoted).toList();
+        return cells.stream().map(TableTokenizer::unquoted).toList();
     }
 
     /** A list, a set or a map. */
@@ -113,9 +113,9 @@ final class Cells {
         boolean list = plain.startsWith("[") && plain.endsWith("]");
         String form = (list ? plain : cell).strip();
         try {
-            Text text = new Text(new StringReader(form));
+            SourceReader text = new SourceReader(new StringReader(form));
             Object value = new Edn(text).form();
-            return text.peek() == Text.END ? value : plain; // A comma or a semicolon belongs to the text.
+            return text.peek() == SourceReader.END ? value : plain; // A comma or a semicolon belongs to the text.
         } catch (HistoryFormatException e) {
             return plain; // It is no form, so it is text.
         }
@@ -140,7 +140,7 @@ final class Cells {
             int end = opens ? closing(cell, i) : -1;
             if (end >= 0) {
                 i = end;
-            } else if (OddCharacter.isOdd(cell, i) && !isInWord(cell, i)) {
+            } else if (Confusables.isOdd(cell, i) && !isInWord(cell, i)) {
                 return i;
             }
         }
@@ -153,7 +153,7 @@ final class Cells {
                 && at + 1 < cell.length()
                 && Character.isLetter(cell.charAt(at - 1))
                 && Character.isLetter(cell.charAt(at + 1))
-                && !OddCharacter.typed(cell.charAt(at)).isBlank();
+                && !Confusables.typed(cell.charAt(at)).isBlank();
     }
 
     /** Where the quote is closed that is opened there; -1: nowhere, so it is text. */

@@ -11,8 +11,8 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 
 /** A file of a few lines that another process may read at any time: it finds the old text or the new one, never a part. */
-public final class SmallFile {
-    private SmallFile() {}
+public final class AtomicFile {
+    private AtomicFile() {}
 
     /** Not synced: a power cut may take it. */
     public static void replace(Path file, String text) throws IOException {

@@ -1,19 +1,22 @@
 package kvctl.protocol;
 
 /** {@link NodeSight}, {@link EntryText} and {@link Way} in bytes: the records' fields in their order, lists as count and items. */
-final class SightCodec {
-    private SightCodec() {}
+final class DiagnosticsCodec {
+    private DiagnosticsCodec() {}
 
     static void write(BytesWriter out, NodeSight sight) {
         out.varint(sight.nodeId());
         out.varint(sight.nowMs());
-        out.list(sight.replicas(), SightCodec::writeReplica);
-        out.list(sight.events(), SightCodec::writeEvent);
+        out.list(sight.replicas(), DiagnosticsCodec::writeReplica);
+        out.list(sight.events(), DiagnosticsCodec::writeEvent);
     }
 
     static NodeSight read(BytesReader in) throws ProtocolException {
         return new NodeSight(
-                in.id(), in.varint(), in.list(15, SightCodec::readReplica), in.list(8, SightCodec::readEvent));
+                in.id(),
+                in.varint(),
+                in.list(15, DiagnosticsCodec::readReplica),
+                in.list(8, DiagnosticsCodec::readEvent));
     }
 
     private static void writeReplica(BytesWriter out, NodeSight.Replica replica) {

@@ -7,18 +7,18 @@ import java.util.Arrays;
  * nearly in their order, so the words of that part which are full are only counted: a set is as large as what is
  * concurrent, not as the history.
  */
-final class Taken {
+final class LinearizedSet {
     private final int optional;
     private final int full;
     private final long[] words;
     private final int hash;
 
     /** @param optional words for operations that may stay out for ever; they have the lowest numbers */
-    Taken(int optional) {
+    LinearizedSet(int optional) {
         this(optional, 0, new long[optional]);
     }
 
-    private Taken(int optional, int full, long[] words) {
+    private LinearizedSet(int optional, int full, long[] words) {
         this.optional = optional;
         this.full = full;
         this.words = words;
@@ -36,7 +36,7 @@ final class Taken {
         return word < words.length && (words[word] & 1L << id) != 0;
     }
 
-    Taken with(int id) {
+    LinearizedSet with(int id) {
         int word = id >>> 6;
         if (word >= optional) {
             word -= full;
@@ -48,12 +48,12 @@ final class Taken {
             filled++;
         }
         if (filled == 0) {
-            return new Taken(optional, full, copy);
+            return new LinearizedSet(optional, full, copy);
         }
         long[] rest = new long[copy.length - filled];
         System.arraycopy(copy, 0, rest, 0, optional);
         System.arraycopy(copy, optional + filled, rest, optional, rest.length - optional);
-        return new Taken(optional, full + filled, rest);
+        return new LinearizedSet(optional, full + filled, rest);
     }
 
     int bytes() {
@@ -62,7 +62,7 @@ final class Taken {
 
     @Override
     public boolean equals(Object other) {
-        return other instanceof Taken taken
+        return other instanceof LinearizedSet taken
                 && full == taken.full
                 && hash == taken.hash
                 && Arrays.equals(words, taken.words);
