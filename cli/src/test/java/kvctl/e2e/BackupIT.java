@@ -12,7 +12,7 @@ import java.util.concurrent.TimeUnit;
 import kvctl.client.KvClient;
 import kvctl.protocol.Shards;
 import kvctl.storage.Identity;
-import kvctl.storage.Seal;
+import kvctl.storage.RowChecksum;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
 import kvctl.storage.Tables;
@@ -154,7 +154,7 @@ final class BackupIT {
             storage.restore(groupId);
             Tables tables = storage.tables(groupId);
             assertThat(tables.table("kv").get(rowKey)).isNotNull();
-            storage.apply(() -> tables.table("kv").put(rowKey, sound ? new Seal().seal(rowKey, row) : row));
+            storage.apply(() -> tables.table("kv").put(rowKey, sound ? new RowChecksum().seal(rowKey, row) : row));
         }
         kvctl.run("start", node).succeeds();
     }

@@ -18,8 +18,8 @@ import java.util.concurrent.TimeUnit;
  */
 final class DataDirectory implements AutoCloseable {
     private final Deque<AutoCloseable> opened = new ArrayDeque<>();
-    private Witness witness;
-    private Fence fence;
+    private MetadataStore witness;
+    private HardStateFile fence;
     private Engine engine;
     private Segments segments;
     private ExecutorService worker;
@@ -34,7 +34,7 @@ final class DataDirectory implements AutoCloseable {
     static DataDirectory open(Path dir, StorageConfig config, XodusFiles files) {
         Path env = dir.resolve("env");
         return open(dir, config, files, directory -> {
-            Fence fence = directory.fence;
+            HardStateFile fence = directory.fence;
             make(env);
             Format2.addTrailers(env, dir.resolve("mark"), fence == null || fence.format() <= Format2.FORMAT);
             files.prepare();
@@ -82,9 +82,10 @@ final class DataDirectory implements AutoCloseable {
         try {
             make(dir);
             directory.opened.push(DirectoryLock.take(dir, config.lockWaitMs()));
-            directory.witness = new FileWitness(dir, faults);
+            directory.witness = new FileMetadataStore(dir, faults);
             directory.opened.push(directory.witness);
-            directory.fence = Fence.read(directory.witness); // before the engine: a newer format must not be touched
+            directory.fence =
+                    HardStateFile.read(directory.witness); // before the engine: a newer format must not be touched
             rest.open(directory);
             return directory;
         } catch (StorageException e) {
@@ -101,7 +102,7 @@ final class DataDirectory implements AutoCloseable {
     }
 
     /** Null if unreadable. */
-    Fence fence() {
+    HardStateFile fence() {
         return fence;
     }
 

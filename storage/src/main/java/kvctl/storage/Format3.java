@@ -16,14 +16,14 @@ final class Format3 {
 
     private static final byte[] FIRST = new byte[0];
 
-    private final State state;
+    private final StateStore state;
     private final Records records;
-    private final Fence fence;
+    private final HardStateFile fence;
 
     /** Numbers in a group's row: term, vote, index and term of the log's start, generations of the state and of the log. */
     private final Map<Integer, long[]> rows = new TreeMap<>();
 
-    Format3(State state, Records records, Fence fence) {
+    Format3(StateStore state, Records records, HardStateFile fence) {
         this.state = state;
         this.records = records;
         this.fence = fence;
@@ -66,7 +66,7 @@ final class Format3 {
         LogReader reader = new LogReader(records, row[2], state[0]);
         this.state.scan("log/" + groupId + "/" + row[5], FIRST, reader);
         if (reader.damagedAt() > 0) {
-            Fence.Promise promise = fence.promise(groupId);
+            HardStateFile.Promise promise = fence.promise(groupId);
             HardState hardState = promise == null ? new HardState(row[0], (int) row[1]) : promise.hardState();
             fence.promise(groupId, hardState, true);
             fence.write();

@@ -77,7 +77,7 @@ public final class Journal {
     /** Free when a batch has said that they are not needed: or, if the next one is torn, they would look like damage. */
     private final List<Integer> released = new ArrayList<>();
 
-    private Work<Integer> spare;
+    private BackgroundTask<Integer> spare;
     private Runnable head = () -> {};
     private ByteBuffer batch = ByteBuffer.allocate(64 << 10).position(HEADER_BYTES);
     private long segment;
@@ -361,7 +361,7 @@ public final class Journal {
     }
 
     private int makeFile() {
-        Work<Integer> made = spare;
+        BackgroundTask<Integer> made = spare;
         spare = null;
         if (made != null) {
             try {
@@ -375,7 +375,7 @@ public final class Journal {
 
     private void prepareIfNone() {
         if (free.isEmpty() && files.hasRoom()) { // Otherwise the state will give up one before it is needed.
-            spare = spare == null ? new Work<>(files::add) : spare;
+            spare = spare == null ? new BackgroundTask<>(files::add) : spare;
             worker.execute(spare);
         }
     }

@@ -199,7 +199,7 @@ public final class MemoryDisk {
         return segments;
     }
 
-    Witness witness() {
+    MetadataStore witness() {
         return witness;
     }
 
@@ -315,7 +315,7 @@ public final class MemoryDisk {
     }
 
     /** The files beside the engine; each write of them is durable at once, as it is on a real disk. */
-    private static final class MemoryWitness implements Witness {
+    private static final class MemoryWitness implements MetadataStore {
         private final byte[][] slots = new byte[2][];
         private final Map<String, byte[]> facts = new HashMap<>();
         private long mark;

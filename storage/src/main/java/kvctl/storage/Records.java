@@ -104,7 +104,7 @@ final class Records {
         byte[] cluster = identity.clusterId().getBytes(StandardCharsets.UTF_8);
         byte[] name = identity.nodeName().getBytes(StandardCharsets.UTF_8);
         byte[] value = new byte[4 + 4 + 4 + 8 + 4 + cluster.length + name.length];
-        INT.set(value, 4, Fence.FORMAT);
+        INT.set(value, 4, HardStateFile.FORMAT);
         INT.set(value, 8, identity.nodeId());
         LONG.set(value, 12, incarnation);
         INT.set(value, 20, cluster.length);
@@ -120,7 +120,7 @@ final class Records {
         if (format == 0) {
             throw new StorageException("the identity in " + where + " is damaged" + remedy);
         }
-        Fence.checkFormat(format, where);
+        HardStateFile.checkFormat(format, where);
     }
 
     int format(byte[] identityRecord) {

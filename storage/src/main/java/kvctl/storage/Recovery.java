@@ -14,7 +14,7 @@ import kvctl.raft.Store.LogStart;
  * states are, the latest promises, and who is forgetful (HAZARDS D4, D14).
  */
 final class Recovery implements Journal.Reader {
-    private static final Fence.Promise NOTHING = new Fence.Promise(HardState.INITIAL, false, 0);
+    private static final HardStateFile.Promise NOTHING = new HardStateFile.Promise(HardState.INITIAL, false, 0);
 
     private final IntFunction<Group> groups;
     private final Map<Integer, HardState> promises = new HashMap<>();
@@ -75,22 +75,23 @@ final class Recovery implements Journal.Reader {
      * @param lost of the journal; then every replica of the node is forgetful
      * @param journal null if there is none
      */
-    void finish(Fence fence, boolean lost, Journal journal) {
+    void finish(HardStateFile fence, boolean lost, Journal journal) {
         all.addAll(fence.promises().keySet());
         boolean older = lost;
         for (int groupId : all) {
-            Fence.Promise promise = fence.promise(groupId);
-            older |= promise != null && Fence.newer(promise.hardState(), journaled(groupId));
+            HardStateFile.Promise promise = fence.promise(groupId);
+            older |= promise != null && HardStateFile.newer(promise.hardState(), journaled(groupId));
         }
         Map<Integer, HardState> latest = new HashMap<>();
         boolean changed = false;
         for (int groupId : all) {
-            Fence.Promise promise = fence.promise(groupId);
+            HardStateFile.Promise promise = fence.promise(groupId);
             HardState fenced = promise == null ? HardState.INITIAL : promise.hardState();
             Group group = groups.apply(groupId);
-            latest.put(groupId, Fence.newer(fenced, journaled(groupId)) ? fenced : journaled(groupId));
+            latest.put(groupId, HardStateFile.newer(fenced, journaled(groupId)) ? fenced : journaled(groupId));
             boolean forgetful = older || (promise != null && promise.forgetful()) || isBehind(group, journal);
-            Fence.Promise now = new Fence.Promise(latest.get(groupId), forgetful, fence.replica(groupId));
+            HardStateFile.Promise now =
+                    new HardStateFile.Promise(latest.get(groupId), forgetful, fence.replica(groupId));
             if (!now.equals(promise) && (promise != null || !now.equals(NOTHING))) {
                 fence.promise(groupId, now.hardState(), forgetful);
                 changed = true;

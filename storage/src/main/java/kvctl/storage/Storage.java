@@ -35,22 +35,22 @@ public final class Storage implements Store {
 
     private final String where;
     private final StorageConfig config;
-    private final State state;
+    private final StateStore state;
     private final Engine engine;
     private final Segments segments;
     private final Executor worker;
-    private final Witness witness;
+    private final MetadataStore witness;
     private final AutoCloseable opened;
     private final Records records = new Records();
-    private final Facts facts;
+    private final NodeMetadata facts;
     private final TreeMap<Integer, Group> groups = new TreeMap<>();
-    final Garbage garbage;
+    final TableGarbageCollector garbage;
     private final List<SnapshotSource> sources = new ArrayList<>();
 
-    private Fence fence;
+    private HardStateFile fence;
 
     /** Null if they do not last. */
-    private Logs logs;
+    private LogManager logs;
 
     private long nextGeneration = 1;
     private boolean inTransaction;
@@ -66,9 +66,9 @@ public final class Storage implements Store {
         this.worker = disk.worker();
         this.witness = disk.witness();
         this.opened = opened;
-        this.state = new State(engine, worker, config);
-        this.facts = new Facts(this, witness);
-        this.garbage = new Garbage(state);
+        this.state = new StateStore(engine, worker, config);
+        this.facts = new NodeMetadata(this, witness);
+        this.garbage = new TableGarbageCollector(state);
     }
 
     /**
@@ -77,7 +77,7 @@ public final class Storage implements Store {
      * @param segments null: logs do not last
      * @param worker the second thread; null: what it would do is done at once
      */
-    record Disk(Engine engine, Segments segments, Witness witness, Executor worker) {}
+    record Disk(Engine engine, Segments segments, MetadataStore witness, Executor worker) {}
 
     /**
      * Opens the directory, or makes it.
@@ -129,13 +129,13 @@ public final class Storage implements Store {
         Engine engine = disk.engine();
         Disk all = new Disk(engine, disk.segments(config.segmentBytes()), disk.witness(), disk.worker());
         Storage storage = new Storage("memory", config, all, engine);
-        storage.start(Fence.read(disk.witness()), identity, incarnation);
+        storage.start(HardStateFile.read(disk.witness()), identity, incarnation);
         return storage;
     }
 
     // ---- start
 
-    private void start(Fence found, Identity identity, long newIncarnation) {
+    private void start(HardStateFile found, Identity identity, long newIncarnation) {
         byte[] row = state.get(META, IDENTITY_KEY);
         fence = found;
         if (row != null) {
@@ -150,7 +150,7 @@ public final class Storage implements Store {
             }
         }
         if (fence == null) {
-            fence = Fence.create(witness, identity, newIncarnation);
+            fence = HardStateFile.create(witness, identity, newIncarnation);
             fence.write();
         }
         fence.identity().checkIs(identity, where);
@@ -201,7 +201,7 @@ public final class Storage implements Store {
         } else {
             Journal journal = new Journal(segments, fence.incarnation(), worker);
             boolean whole = journal.read(recovery, witness.mark()) && journal.end() >= witness.mark();
-            logs = new Logs(journal, witness, state, fence, groups.values());
+            logs = new LogManager(journal, witness, state, fence, groups.values());
             recovery.finish(fence, !whole, journal);
             logs.mark();
         }
@@ -229,7 +229,7 @@ public final class Storage implements Store {
     @Override
     public Restored restore(int groupId) {
         check();
-        Fence.Promise promise = fence.promise(groupId);
+        HardStateFile.Promise promise = fence.promise(groupId);
         HardState hardState = promise == null ? HardState.INITIAL : promise.hardState();
         Group group = groups.get(groupId);
         long replica = fence.replica(groupId);
@@ -292,7 +292,7 @@ public final class Storage implements Store {
 
     private void saveGroup(Save save) {
         Group group = group(save.groupId());
-        Fence.Promise promise = fence.promise(group.id);
+        HardStateFile.Promise promise = fence.promise(group.id);
         if (save.hardState() != null && (promise == null || !save.hardState().equals(promise.hardState()))) {
             fence.promise(group.id, save.hardState(), isForgetful(group.id));
             promisesChanged = true;
@@ -391,7 +391,7 @@ public final class Storage implements Store {
         return group(groupId).tables;
     }
 
-    State state() {
+    StateStore state() {
         return state;
     }
 
@@ -528,12 +528,12 @@ public final class Storage implements Store {
 
     /** True if the group may have promised more than is stored here. */
     public boolean isForgetful(int groupId) {
-        Fence.Promise promise = fence.promise(groupId);
+        HardStateFile.Promise promise = fence.promise(groupId);
         return promise != null && promise.forgetful();
     }
 
     /** Small facts of the node itself. */
-    public Facts facts() {
+    public NodeMetadata facts() {
         return facts;
     }
 

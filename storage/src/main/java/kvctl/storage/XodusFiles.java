@@ -46,7 +46,7 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
     private volatile long freeBytes;
     private volatile RuntimeException failure;
     private volatile boolean abandoned;
-    private final Reserve reserve;
+    private final BallastFile reserve;
     private DiskFaults faults;
     private String node = "NODE";
 
@@ -70,7 +70,7 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
 
     XodusFiles(Path dir, DiskFaults faults) {
         this.dir = dir;
-        this.reserve = new Reserve(dir.resolveSibling("reserve"));
+        this.reserve = new BallastFile(dir.resolveSibling("reserve"));
         this.faults = faults;
     }
 

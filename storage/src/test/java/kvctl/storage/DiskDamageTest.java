@@ -255,7 +255,7 @@ class DiskDamageTest extends DiskFixture {
             storage.save(promise(1, 1, 1));
             storage.save(promise(1, 2, 3));
             storage.close();
-            flip(at.resolve("promises"), (long) slot * FileWitness.SLOT_BYTES + 20);
+            flip(at.resolve("promises"), (long) slot * FileMetadataStore.SLOT_BYTES + 20);
             Restored restored = open(at).restore(1);
             assertThat(restored.hardState()).isEqualTo(new HardState(2, 3));
             assertThat(restored.forgetful()).isFalse();
@@ -269,7 +269,7 @@ class DiskDamageTest extends DiskFixture {
         storage.close();
         Path copy = killed();
         flip(dir.resolve("promises"), 20);
-        flip(dir.resolve("promises"), FileWitness.SLOT_BYTES + 20);
+        flip(dir.resolve("promises"), FileMetadataStore.SLOT_BYTES + 20);
         assertThatThrownBy(() -> open(dir))
                 .isInstanceOf(StorageException.class)
                 .hasMessageContaining("promises is damaged or missing")

@@ -374,10 +374,10 @@ class DiskHazardsTest extends DiskFixture {
     @Test
     void D15_anotherFormatIsRefused() throws IOException {
         open(dir).close();
-        stampFormat(Fence.WITH_REPLICAS + 1);
+        stampFormat(HardStateFile.WITH_REPLICAS + 1);
         assertThatThrownBy(() -> open(dir))
                 .isInstanceOf(StorageException.class)
-                .hasMessageContaining("format " + (Fence.WITH_REPLICAS + 1))
+                .hasMessageContaining("format " + (HardStateFile.WITH_REPLICAS + 1))
                 .hasMessageContaining("use the newer release");
         stampFormat(Format2.FORMAT - 1);
         assertThatThrownBy(() -> open(dir))
@@ -386,7 +386,7 @@ class DiskHazardsTest extends DiskFixture {
     }
 
     private void stampFormat(int format) throws IOException {
-        FileWitness witness = new FileWitness(dir, DiskFaults.NONE);
+        FileMetadataStore witness = new FileMetadataStore(dir, DiskFaults.NONE);
         for (int slot = 0; slot < 2; slot++) {
             byte[] content = witness.slot(slot);
             if (content != null) {

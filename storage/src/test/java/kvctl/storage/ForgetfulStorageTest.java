@@ -76,7 +76,7 @@ class ForgetfulStorageTest {
             HardState vote = new HardState(term, term % 3 + 1);
             storage.save(List.of(new Save(1, vote, null, List.of(), null)));
             storage.close();
-            DiskFixture.flip(dir.resolve("promises"), term % 2 * FileWitness.SLOT_BYTES + 20);
+            DiskFixture.flip(dir.resolve("promises"), term % 2 * FileMetadataStore.SLOT_BYTES + 20);
             assertThat(open().restore(1).hardState()).isEqualTo(vote);
         }
     }

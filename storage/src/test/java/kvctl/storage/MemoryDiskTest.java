@@ -64,10 +64,10 @@ class MemoryDiskTest {
     void onlyANumberOfAReplicaNeedsANewerVersion() {
         Storage storage = open(disk);
         storage.save(List.of(new Save(1, new HardState(3, 2), null, entries(1, 10, 1), null)));
-        assertThat(Fence.read(disk.witness()).format()).isEqualTo(Fence.FORMAT);
+        assertThat(HardStateFile.read(disk.witness()).format()).isEqualTo(HardStateFile.FORMAT);
         storage.join(2, 77);
         storage.close();
-        assertThat(Fence.read(disk.witness()).format()).isEqualTo(Fence.WITH_REPLICAS);
+        assertThat(HardStateFile.read(disk.witness()).format()).isEqualTo(HardStateFile.WITH_REPLICAS);
         storage = open(disk);
         assertThat(storage.restore(1).hardState()).isEqualTo(new HardState(3, 2));
         assertThat(storage.restore(1).replica()).isZero();
@@ -401,7 +401,7 @@ class MemoryDiskTest {
         for (int i = 0; i < 100 && left > before; i++) {
             storage.maintain(i);
             long now = storage.usage().bytes();
-            assertThat(left - now).isBetween(0L, Garbage.MOST_BYTES + large.length);
+            assertThat(left - now).isBetween(0L, TableGarbageCollector.MOST_BYTES + large.length);
             left = now;
         }
         assertThat(left).isEqualTo(before);

@@ -9,7 +9,7 @@ import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardMapCodec;
-import kvctl.storage.Facts;
+import kvctl.storage.NodeMetadata;
 
 /**
  * The newest shard map that this node knows, and the roster beside it; kept durably before anybody acts on them, so that a
@@ -30,7 +30,7 @@ public final class Directory {
     private static final int ANYBODY = 8;
 
     private final int nodeId;
-    private final Facts facts;
+    private final NodeMetadata facts;
     private final Notes notes;
     private final List<ShardMap.Node> nodes;
     private ShardMap map;
@@ -39,7 +39,7 @@ public final class Directory {
     private int asked;
 
     /** @param first map of the topology, used as long as no newer one was kept */
-    public Directory(int nodeId, ShardMap first, Facts facts, Notes notes, long nowMs) {
+    public Directory(int nodeId, ShardMap first, NodeMetadata facts, Notes notes, long nowMs) {
         this.nodeId = nodeId;
         this.facts = facts;
         this.notes = notes;

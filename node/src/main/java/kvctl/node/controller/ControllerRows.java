@@ -2,7 +2,7 @@ package kvctl.node.controller;
 
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
-import kvctl.storage.Seal;
+import kvctl.storage.RowChecksum;
 
 /** Sealed rows of the controller's tables. */
 final class ControllerRows {
@@ -16,7 +16,7 @@ final class ControllerRows {
     }
 
     static byte[] sealed(byte[] key, BytesWriter row) {
-        return new Seal().seal(key, row.toBytes());
+        return new RowChecksum().seal(key, row.toBytes());
     }
 
     /** @throws IllegalStateException if the row is missing or damaged, which stops the node */
@@ -24,10 +24,10 @@ final class ControllerRows {
         if (row == null) {
             throw new IllegalStateException(what + " is missing in the controller's tables");
         }
-        if (!new Seal().isSound(key, row)) {
+        if (!new RowChecksum().isSound(key, row)) {
             throw new IllegalStateException(what + " is damaged in the controller's tables");
         }
-        return new BytesReader(row, Seal.BYTES, row.length);
+        return new BytesReader(row, RowChecksum.BYTES, row.length);
     }
 
     /** Unsigned, so rows stand in the order of their numbers. */

@@ -7,7 +7,7 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
-import kvctl.storage.Seal;
+import kvctl.storage.RowChecksum;
 
 /**
  * Bytes of rows; each is sealed. The row of a key-value pair is seal (4), version (8), value. If the key has an end, the highest bit
@@ -22,7 +22,7 @@ final class KvRows {
 
     private static final VarHandle LONG = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
 
-    private final Seal seal = new Seal();
+    private final RowChecksum seal = new RowChecksum();
     private final BytesWriter scratch = new BytesWriter();
 
     /**
@@ -33,7 +33,7 @@ final class KvRows {
     byte[] value(byte[] key, long version, long endMs, byte[] value) {
         int at = endMs == NEVER ? HEADER_BYTES : HEADER_BYTES + Long.BYTES;
         byte[] row = new byte[at + value.length];
-        LONG.set(row, Seal.BYTES, endMs == NEVER ? version : version | HAS_END);
+        LONG.set(row, RowChecksum.BYTES, endMs == NEVER ? version : version | HAS_END);
         if (endMs != NEVER) {
             LONG.set(row, HEADER_BYTES, endMs);
         }
@@ -48,7 +48,7 @@ final class KvRows {
 
     /** The place in a key-value row where its value begins. */
     static int valueAt(byte[] row) {
-        return row[Seal.BYTES] < 0 ? HEADER_BYTES + Long.BYTES : HEADER_BYTES;
+        return row[RowChecksum.BYTES] < 0 ? HEADER_BYTES + Long.BYTES : HEADER_BYTES;
     }
 
     /** The value of a key-value row with more behind it; a null row has an empty one. */
@@ -68,7 +68,7 @@ final class KvRows {
 
     /** Returns the version of a key-value row, raised to its shard's version floor, or 0 for a null row. */
     static long version(byte[] row, long versionFloor) {
-        return row == null ? 0 : Math.max(versionFloor, (long) LONG.get(row, Seal.BYTES) & ~HAS_END);
+        return row == null ? 0 : Math.max(versionFloor, (long) LONG.get(row, RowChecksum.BYTES) & ~HAS_END);
     }
 
     /** End of a key-value row; {@link #NEVER} of null. */
@@ -108,6 +108,6 @@ final class KvRows {
 
     /** What is in a row that {@link #begin} began. */
     BytesReader open(byte[] key, byte[] row) {
-        return new BytesReader(checked(key, row), Seal.BYTES, row.length);
+        return new BytesReader(checked(key, row), RowChecksum.BYTES, row.length);
     }
 }

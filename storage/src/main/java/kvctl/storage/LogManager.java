@@ -11,14 +11,14 @@ import kvctl.raft.Store.LogStart;
 import kvctl.raft.Store.Save;
 
 /** The logs of all groups in the {@link Journal}, which is kept short: by what the states hold, and by writing entries again. */
-final class Logs {
+final class LogManager {
     /** Beyond this many segments the loop waits for the states, and entries that wait for a majority are written again. */
     private static final int MOST_SEGMENTS = 6;
 
     private final Journal journal;
-    private final Witness witness;
-    private final State state;
-    private final Fence fence;
+    private final MetadataStore witness;
+    private final StateStore state;
+    private final HardStateFile fence;
 
     /** All that there are, also later. */
     private final Collection<Group> groups;
@@ -26,7 +26,8 @@ final class Logs {
     /** The segment in which the states were last sent on their way to the disk. */
     private long shortenedIn;
 
-    Logs(Journal journal, Witness witness, State state, Fence fence, Collection<Group> groups) {
+    LogManager(
+            Journal journal, MetadataStore witness, StateStore state, HardStateFile fence, Collection<Group> groups) {
         this.journal = journal;
         this.witness = witness;
         this.state = state;

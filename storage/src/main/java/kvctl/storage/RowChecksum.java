@@ -9,7 +9,7 @@ import java.util.zip.CRC32C;
  * The first {@value #BYTES} bytes of a row: CRC32C over its key and the rest, so that a damaged row and one that turned up
  * under another key are both seen (HAZARDS D5). One thread uses an instance.
  */
-public final class Seal {
+public final class RowChecksum {
     public static final int BYTES = 4;
 
     private static final VarHandle INT = MethodHandles.byteArrayViewVarHandle(int[].class, ByteOrder.BIG_ENDIAN);

@@ -4,7 +4,7 @@ package kvctl.storage;
  * What is kept outside the engine, because it must be known when the engine's content comes back older than it was, or not
  * at all (HAZARDS D4): two slots for the promises, a mark, and small facts by name.
  */
-interface Witness extends AutoCloseable {
+interface MetadataStore extends AutoCloseable {
     /** Content of slot 0 or 1; null if never written or not readable. */
     byte[] slot(int slot);
 

@@ -6,19 +6,19 @@ import java.util.Deque;
 import java.util.List;
 
 /** Tables that nothing refers to any more, deleted some rows at a time, so that no turn is held up by them. */
-final class Garbage {
+final class TableGarbageCollector {
     private static final byte[] FIRST = new byte[0];
 
     /** Where one call stops, too, since it has to read what it deletes. */
     static final long MOST_BYTES = 8 << 20;
 
-    private final State state;
+    private final StateStore state;
     private final Deque<String> tables = new ArrayDeque<>();
 
     /** In the first of them; what is before it was deleted, and would be read again until the engine knows. */
     private byte[] from = FIRST;
 
-    Garbage(State state) {
+    TableGarbageCollector(StateStore state) {
         this.state = state;
     }
 

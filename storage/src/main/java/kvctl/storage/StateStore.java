@@ -13,7 +13,7 @@ import java.util.function.Supplier;
  * it there. So the node's loop never waits for what the engine writes, syncs and cleans, and a row that changes often is written
  * once. After a crash there is what was at the end of some transaction; the log brings the rest again.
  */
-final class State {
+final class StateStore {
     /** If the engine is so slow that this much more has gathered than should, the loop waits. */
     private static final long BACKLOG_BYTES = 6 << 20;
 
@@ -26,21 +26,21 @@ final class State {
     private final Engine engine;
     private final Executor worker;
     private final long gatheredBytes;
-    private final Lengths lengths;
+    private final RowSizeCache lengths;
     private Memtable active = new Memtable();
 
     /** Those that change no more, the newest first. */
     private final Deque<Memtable> frozen = new ArrayDeque<>();
 
     private Supplier<Runnable> checkpoint = () -> () -> {};
-    private Work<Integer> writing;
+    private BackgroundTask<Integer> writing;
     private Runnable written;
     private int rests;
-    private Work<Integer> maintaining;
+    private BackgroundTask<Integer> maintaining;
 
     /** @param worker the second thread; null: what is committed is in the engine at once */
-    State(Engine engine, Executor worker, StorageConfig config) {
-        this.lengths = new Lengths(config.lengthBytes());
+    StateStore(Engine engine, Executor worker, StorageConfig config) {
+        this.lengths = new RowSizeCache(config.lengthBytes());
         this.engine = engine;
         this.worker = worker == null ? Runnable::run : worker;
         this.gatheredBytes = worker == null ? 0 : config.gatheredBytes();
@@ -64,9 +64,9 @@ final class State {
 
     /** @return bytes of the value, -1 if there is none */
     int length(String table, byte[] key) {
-        long hash = Lengths.hash(table, key);
+        long hash = RowSizeCache.hash(table, key);
         int length = lengths.get(hash);
-        if (length == Lengths.UNKNOWN) {
+        if (length == RowSizeCache.UNKNOWN) {
             length = lookUp(table, key);
             lengths.learn(hash, length);
         }
@@ -95,7 +95,7 @@ final class State {
     }
 
     void put(String table, byte[] key, byte[] value) {
-        lengths.change(Lengths.hash(table, key), value.length);
+        lengths.change(RowSizeCache.hash(table, key), value.length);
         active.put(table, key, value);
     }
 
@@ -103,7 +103,7 @@ final class State {
     boolean delete(String table, byte[] key) {
         boolean there = lookUp(table, key) >= 0;
         if (there) {
-            lengths.change(Lengths.hash(table, key), -1);
+            lengths.change(RowSizeCache.hash(table, key), -1);
             active.put(table, key, Memtable.DELETED);
         }
         return there;
@@ -113,12 +113,12 @@ final class State {
     void scan(String table, byte[] from, RowVisitor visitor) {
         List<Memtable> changes = new ArrayList<>(frozen);
         changes.add(0, active);
-        Merge.scan(changes, table, from, visitor, engine::scan);
+        MergingVisitor.scan(changes, table, from, visitor, engine::scan);
     }
 
     /** Names of all tables, sorted. */
     List<String> tables() {
-        return Merge.tables(List.of(active), Merge.tables(frozen, engine.tables()));
+        return MergingVisitor.tables(List.of(active), MergingVisitor.tables(frozen, engine.tables()));
     }
 
     /** Forgets a table without rows. */
@@ -134,14 +134,14 @@ final class State {
         return new Engine.View() {
             @Override
             public List<String> tables() {
-                List<String> names = new ArrayList<>(Merge.tables(changes, below.tables()));
+                List<String> names = new ArrayList<>(MergingVisitor.tables(changes, below.tables()));
                 names.removeIf(name -> !name.startsWith(prefix));
                 return names;
             }
 
             @Override
             public void scan(String table, byte[] from, RowVisitor visitor) {
-                Merge.scan(changes, table, from, visitor, below::scan);
+                MergingVisitor.scan(changes, table, from, visitor, below::scan);
             }
 
             @Override
@@ -183,7 +183,7 @@ final class State {
             if (maintaining != null) {
                 maintaining.await();
             }
-            maintaining = new Work<>(() -> {
+            maintaining = new BackgroundTask<>(() -> {
                 engine.maintain();
                 return 0;
             });
@@ -210,7 +210,7 @@ final class State {
         List<Memtable> changes = new ArrayList<>(frozen);
         rests = 0;
         written = checkpoint.get();
-        writing = new Work<>(() -> {
+        writing = new BackgroundTask<>(() -> {
             for (int i = changes.size() - 1; i >= 0; i--) {
                 engine.write(changes.get(i));
             }

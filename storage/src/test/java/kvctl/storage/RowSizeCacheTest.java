@@ -8,8 +8,8 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
-class LengthsTest {
-    private final Lengths lengths = new Lengths(4 << 20);
+class RowSizeCacheTest {
+    private final RowSizeCache lengths = new RowSizeCache(4 << 20);
 
     /** It may forget a row, but whatever it says is what was said last, also while it grows and when it is full. */
     @Test
@@ -19,9 +19,9 @@ class LengthsTest {
         int known = 0;
         for (int step = 0; step < 3_000_000; step++) {
             int row = random.nextInt(1, 1_000_000);
-            long hash = Lengths.hash(row % 2 == 0 ? "1.kv" : "2.kv", key(row));
+            long hash = RowSizeCache.hash(row % 2 == 0 ? "1.kv" : "2.kv", key(row));
             int said = lengths.get(hash);
-            if (said == Lengths.UNKNOWN) {
+            if (said == RowSizeCache.UNKNOWN) {
                 lengths.learn(hash, rows.getOrDefault(row, -1));
             } else {
                 known++;
@@ -40,15 +40,15 @@ class LengthsTest {
     void aHundredThousandRowsAreNotForgotten() {
         for (int round = 0; round < 2; round++) {
             for (int row = 0; row < 100_000; row++) {
-                long hash = Lengths.hash("1.kv", key(row));
-                if (lengths.get(hash) == Lengths.UNKNOWN) {
+                long hash = RowSizeCache.hash("1.kv", key(row));
+                if (lengths.get(hash) == RowSizeCache.UNKNOWN) {
                     lengths.learn(hash, row);
                 }
             }
         }
         long known = 0;
         for (int row = 0; row < 100_000; row++) {
-            known += lengths.get(Lengths.hash("1.kv", key(row))) == row ? 1 : 0;
+            known += lengths.get(RowSizeCache.hash("1.kv", key(row))) == row ? 1 : 0;
         }
         assertThat(known).isGreaterThan(97_000);
     }

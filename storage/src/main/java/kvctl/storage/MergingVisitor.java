@@ -9,7 +9,7 @@ import java.util.NavigableMap;
 import java.util.TreeSet;
 
 /** Rows in order with the changes of a {@link Memtable} in them; the visitor of the rows below it. */
-final class Merge implements RowVisitor {
+final class MergingVisitor implements RowVisitor {
     /** Where rows come from. */
     interface Source {
         void scan(String table, byte[] from, RowVisitor visitor);
@@ -20,7 +20,7 @@ final class Merge implements RowVisitor {
     private Map.Entry<byte[], byte[]> next;
     private boolean enough;
 
-    private Merge(NavigableMap<byte[], byte[]> changes, RowVisitor visitor) {
+    private MergingVisitor(NavigableMap<byte[], byte[]> changes, RowVisitor visitor) {
         this.changes = changes.entrySet().iterator();
         this.visitor = visitor;
         advance();
@@ -31,7 +31,7 @@ final class Merge implements RowVisitor {
         for (int i = 0; i < changes.size(); i++) {
             NavigableMap<byte[], byte[]> rows = changes.get(i).table(table);
             if (rows != null) {
-                Merge merge = new Merge(rows.tailMap(from, true), visitor);
+                MergingVisitor merge = new MergingVisitor(rows.tailMap(from, true), visitor);
                 scan(changes.subList(i + 1, changes.size()), table, from, merge, below);
                 merge.upTo(null);
                 return;

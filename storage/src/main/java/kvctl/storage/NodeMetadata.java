@@ -7,15 +7,15 @@ import java.util.Arrays;
  * the engine, so that a node that has lost its tables still has them. Each is kept twice: a node that forgot one could begin
  * anew a replica that has voted (HAZARDS D11).
  */
-public final class Facts {
+public final class NodeMetadata {
     private static final int CRC_BYTES = 4;
     private static final String COPY = ".copy";
 
     private final Storage storage;
-    private final Witness witness;
+    private final MetadataStore witness;
     private final Records records = new Records();
 
-    Facts(Storage storage, Witness witness) {
+    NodeMetadata(Storage storage, MetadataStore witness) {
         this.storage = storage;
         this.witness = witness;
     }

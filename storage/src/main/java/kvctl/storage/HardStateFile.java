@@ -12,9 +12,9 @@ import kvctl.raft.HardState;
 
 /**
  * The promises of a node as they stand outside the engine (HAZARDS D4): whose directory it is, and per group the term,
- * the vote and whether the replica is forgetful. Written to the two slots of a {@link Witness} in turn.
+ * the vote and whether the replica is forgetful. Written to the two slots of a {@link MetadataStore} in turn.
  */
-final class Fence {
+final class HardStateFile {
     static final int FORMAT = 4;
 
     /** Can still be read: {@link Format2}, {@link Format3}. */
@@ -23,7 +23,7 @@ final class Fence {
     /** Written as soon as a replica has a number: versions that know of none can read the directory until then. */
     static final int WITH_REPLICAS = 5;
 
-    private final Witness witness;
+    private final MetadataStore witness;
     private final TreeMap<Integer, Promise> promises = new TreeMap<>();
     private int format = FORMAT;
     private long number;
@@ -38,16 +38,16 @@ final class Fence {
      */
     record Promise(HardState hardState, boolean forgetful, long replica) {}
 
-    private Fence(Witness witness) {
+    private HardStateFile(MetadataStore witness) {
         this.witness = witness;
     }
 
     /** @return null if neither slot is readable */
-    static Fence read(Witness witness) {
-        Fence newest = null;
+    static HardStateFile read(MetadataStore witness) {
+        HardStateFile newest = null;
         for (int slot = 0; slot < 2; slot++) {
             byte[] content = witness.slot(slot);
-            Fence each = content == null ? null : decode(witness, content);
+            HardStateFile each = content == null ? null : decode(witness, content);
             if (each != null && (newest == null || each.number > newest.number)) {
                 newest = each;
             }
@@ -55,8 +55,8 @@ final class Fence {
         return newest;
     }
 
-    static Fence create(Witness witness, Identity identity, long incarnation) {
-        Fence fence = new Fence(witness);
+    static HardStateFile create(MetadataStore witness, Identity identity, long incarnation) {
+        HardStateFile fence = new HardStateFile(witness);
         fence.identity = identity;
         fence.incarnation = incarnation;
         return fence;
@@ -185,11 +185,11 @@ final class Fence {
         }
     }
 
-    private static Fence decode(Witness witness, byte[] content) {
+    private static HardStateFile decode(MetadataStore witness, byte[] content) {
         try (DataInputStream in = new DataInputStream(new ByteArrayInputStream(content))) {
             int format = in.readInt();
             checkFormat(format, "promises");
-            Fence fence = new Fence(witness);
+            HardStateFile fence = new HardStateFile(witness);
             fence.format = format;
             fence.number = in.readLong();
             fence.identity = new Identity(in.readUTF(), in.readUTF(), in.readInt());

@@ -5,8 +5,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 
 /** Work for a second thread that is done by whoever needs the result, if that thread has not begun. */
-public final class Work<T> extends FutureTask<T> {
-    Work(Callable<T> work) {
+public final class BackgroundTask<T> extends FutureTask<T> {
+    BackgroundTask(Callable<T> work) {
         super(work);
     }
 

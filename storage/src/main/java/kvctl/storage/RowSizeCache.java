@@ -9,7 +9,7 @@ import java.security.SecureRandom;
  * takes longer than all the rest of a write. What does not fit any more is forgotten, and asked for again. Whether a row is there, for
  * anything but such a count, is for the engine to say.
  */
-final class Lengths {
+final class RowSizeCache {
     static final int UNKNOWN = Integer.MIN_VALUE;
 
     private static final int LEAST = 1 << 10;
@@ -30,7 +30,7 @@ final class Lengths {
     private int used;
 
     /** @param bytes that it may grow to */
-    Lengths(long bytes) {
+    RowSizeCache(long bytes) {
         most = (int) Math.max(LEAST, Long.highestOneBit(bytes / PLACE_BYTES));
     }
 

@@ -9,7 +9,7 @@ import java.nio.file.StandardOpenOption;
  * A file that only takes up space, and is given up when the disk is full: so that a node can still write its votes and
  * terms while it takes nothing else (HAZARDS D12). It is made anew when there is plenty again. Thread-safe.
  */
-final class Reserve {
+final class BallastFile {
     static final int BYTES = 4 << 20;
 
     /** With less than this free, the file goes; it is made with at least sixteen times as much. */
@@ -20,7 +20,7 @@ final class Reserve {
     private final Path file;
     private boolean there;
 
-    Reserve(Path file) {
+    BallastFile(Path file) {
         this.file = file;
         there = Files.exists(file);
     }

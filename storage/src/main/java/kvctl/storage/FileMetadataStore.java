@@ -12,10 +12,10 @@ import java.nio.file.StandardCopyOption;
 import java.util.zip.CRC32C;
 
 /**
- * {@link Witness} in files: {@code promises} with two slots, each u32 length, u32 CRC32C, content; {@code mark}, a mapped
+ * {@link MetadataStore} in files: {@code promises} with two slots, each u32 length, u32 CRC32C, content; {@code mark}, a mapped
  * record of u64 position, u32 of format 2 and their CRC32C; and one for each fact, replaced as a whole.
  */
-final class FileWitness implements Witness {
+final class FileMetadataStore implements MetadataStore {
     static final int SLOT_BYTES = 128 << 10;
     private static final int MARK_BYTES = 16;
 
@@ -28,7 +28,7 @@ final class FileWitness implements Witness {
     private final ByteBuffer markBuffer = ByteBuffer.wrap(markBytes);
     private final CRC32C crc = new CRC32C();
 
-    FileWitness(Path dir, DiskFaults faults) throws IOException {
+    FileMetadataStore(Path dir, DiskFaults faults) throws IOException {
         this.faults = faults;
         this.dir = dir;
         promises = dir.resolve("promises");
