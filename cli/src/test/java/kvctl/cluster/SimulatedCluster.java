@@ -20,7 +20,7 @@ import kvctl.sim.Simulation;
 
 /**
  * Whole nodes with their network and disks on one virtual clock, in the thread that uses them: the same seed gives the
- * same run. A rule of the simulator that is broken ends it with a {@code Breach}.
+ * same run. A rule of the simulator that is broken ends it with a {@code RuleViolation}.
  */
 public final class SimulatedCluster implements Cluster {
     private static final int SHARDS = 12;

@@ -3,7 +3,7 @@ package kvctl.fuzz;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.util.Arrays;
-import kvctl.node.loop.Mail;
+import kvctl.node.loop.InboundMessage;
 import kvctl.node.net.PeerCodec;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
@@ -74,7 +74,7 @@ public final class FrameTarget {
     private static void readMails(Frame.Peer peer, byte[] body) {
         BytesWriter out = new BytesWriter();
         try {
-            for (Mail mail : PeerCodec.readAll(peer.body(), 1)) {
+            for (InboundMessage mail : PeerCodec.readAll(peer.body(), 1)) {
                 if (mail.note() == null) {
                     PeerCodec.write(out, mail.groupId(), mail.message());
                 } else {

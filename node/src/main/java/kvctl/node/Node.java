@@ -16,18 +16,18 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import kvctl.node.auth.Access;
 import kvctl.node.auth.KnownPeers;
-import kvctl.node.auth.Self;
+import kvctl.node.auth.NodeIdentity;
 import kvctl.node.core.Core;
 import kvctl.node.fault.Faults;
-import kvctl.node.http.HttpDoor;
+import kvctl.node.http.HttpInitializer;
 import kvctl.node.loop.Inbox;
 import kvctl.node.loop.NodeLoop;
 import kvctl.node.loop.RealClock;
-import kvctl.node.net.Doorway;
-import kvctl.node.net.Machine;
+import kvctl.node.net.Gateway;
+import kvctl.node.net.HostMetrics;
 import kvctl.node.net.Peers;
 import kvctl.node.net.Server;
-import kvctl.node.resp.RespDoor;
+import kvctl.node.resp.RespDispatcher;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.Tls;
@@ -136,7 +136,8 @@ public final class Node {
             String owner = wrongOwner(name, dataDirectory, FileFlaw.ofData(dataDirectory));
             throw owner == null ? e : new NodeException(owner);
         }
-        Self self = new Self(clusterId, topology, node, storage.incarnation(), known, site.access(), tls);
+        NodeIdentity self =
+                new NodeIdentity(clusterId, topology, node, storage.incarnation(), known, site.access(), tls);
         EventLoopGroup netThreads = new MultiThreadIoEventLoopGroup(
                 1, new DefaultThreadFactory(name + "-net", true), NioIoHandler.newFactory());
         ExecutorService helper = Executors.newSingleThreadExecutor(new DefaultThreadFactory(name + "-helper", true));
@@ -145,15 +146,15 @@ public final class Node {
         faults.start(netThreads.next(), new FaultyLinks(faults, peers, inbox));
         SplittableRandom random = new SplittableRandom(new SecureRandom().nextLong());
         long nowMs = RealClock.nowMs();
-        ProcessFacts facts = new ProcessFacts(dataDirectory, helper, nowMs, faults::ids);
+        ProcessMetrics facts = new ProcessMetrics(dataDirectory, helper, nowMs, faults::ids);
         Core core = new Core(topology, node.id(), new Core.Ports(storage, peers, random, facts::now), nowMs);
         core.setVersionFloor(versionFloor);
         Server server = new Server(self, inbox, core::map, peers::dialSoon, patienceMs, fatal)
                 .obeying(faults)
-                .on(new Machine(dataDirectory, tls, helper, peers::states))
+                .on(new HostMetrics(dataDirectory, tls, helper, peers::states))
                 .telling(peers::heard);
-        Doorway doorway = new Doorway(self, server, core, peers::isConnected, netThreads.next(), helper);
-        server.leadingTo(doorway, http -> HttpDoor.open(http, doorway), new RespDoor(doorway)::open);
+        Gateway doorway = new Gateway(self, server, core, peers::isConnected, netThreads.next(), helper);
+        server.leadingTo(doorway, http -> HttpInitializer.open(http, doorway), new RespDispatcher(doorway)::open);
         NodeLoop.Links links = new NodeLoop.Links(peers::flush, server::flush, server.metrics());
         NodeLoop loop = new NodeLoop(inbox, core, storage, links, faults, fatal);
         Node running = new Node(node, netThreads, helper, server, peers, loop);
@@ -270,7 +271,7 @@ public final class Node {
 
     private static Storage open(
             Topology topology, Topology.Node node, Path dataDirectory, Faults faults, LastBuild last) {
-        Origin origin = new Origin(dataDirectory, topology);
+        BootstrapRecord origin = new BootstrapRecord(dataDirectory, topology);
         try {
             origin.check(node.name());
             Identity identity = new Identity(topology.cluster(), node.name(), node.id());

@@ -5,7 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.Security;
 import java.util.Optional;
-import kvctl.node.auth.Exposure;
+import kvctl.node.auth.BindSafetyCheck;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.storage.StorageException;
@@ -39,17 +39,17 @@ public final class NodeMain {
      *
      * @return the exit code of the process
      */
-    public static int run(Orders orders) {
+    public static int run(NodeArguments orders) {
         spareNettysStart();
         // A container that was started anew has another address under its name.
         Security.setProperty("networkaddress.cache.ttl", "2");
         Security.setProperty("networkaddress.cache.negative.ttl", "1");
         Node node;
-        Supervisor supervisor;
+        SystemdNotifier supervisor;
         try {
             // Before anything refuses the start: the reason would otherwise be on stdout, too, as a second line.
             NodeLog.open(orders.log() == null ? null : Files.createDirectories(orders.log()));
-            supervisor = Supervisor.ofThisThread();
+            supervisor = SystemdNotifier.ofThisThread();
             supervisor.starting(orders.node() + " reads its data");
             node = Node.start(site(orders), orders.data(), NodeMain::die);
         } catch (TopologyException | NodeException | StorageException e) {
@@ -64,7 +64,7 @@ public final class NodeMain {
         return OK;
     }
 
-    /** For a process that runs a {@link kvctl.node.external.ProgramStage} in place of a node; its log goes to standard output. */
+    /** For a process that runs a {@link kvctl.node.external.ProgramHost} in place of a node; its log goes to standard output. */
     public static void prepareForPrograms() {
         spareNettysStart();
         NodeLog.open(null);
@@ -83,12 +83,12 @@ public final class NodeMain {
     }
 
     /** @throws NodeException if it is not safe there, or of no use to the others */
-    private static Node.Site site(Orders orders) {
+    private static Node.Site site(NodeArguments orders) {
         Topology topology = orders.read();
         Node.Site site = orders.site(topology);
-        String problem = Exposure.unreachable(topology, site.door());
+        String problem = BindSafetyCheck.unreachable(topology, site.door());
         if (problem == null && !orders.insecure()) {
-            problem = Exposure.problem(topology, site.door(), site.access());
+            problem = BindSafetyCheck.problem(topology, site.door(), site.access());
         }
         if (problem != null) {
             throw new NodeException(problem);
@@ -114,7 +114,7 @@ public final class NodeMain {
         try {
             do {
                 Thread.sleep(POLL_MS);
-                if (Origin.isGone(dataDirectory)) {
+                if (BootstrapRecord.isGone(dataDirectory)) {
                     die(new NodeException(
                             "the files in " + dataDirectory + " were deleted or moved while the node was running"));
                 }
@@ -127,7 +127,7 @@ public final class NodeMain {
 
     /** A node that ran there before has nothing to start with. */
     public static boolean hasLostData(Path dataDirectory) {
-        return Files.exists(Origin.beside(dataDirectory, "origin")) && Origin.isGone(dataDirectory);
+        return Files.exists(BootstrapRecord.beside(dataDirectory, "origin")) && BootstrapRecord.isGone(dataDirectory);
     }
 
     /** The process with that pid and start time, 0 for any; empty if it does not run. */
@@ -161,7 +161,7 @@ public final class NodeMain {
         }
     }
 
-    private static int complain(Orders orders, String message, Throwable cause, int code) {
+    private static int complain(NodeArguments orders, String message, Throwable cause, int code) {
         System.err.println(message);
         if (orders.log() != null || code == FAILED) { // Whoever collects standard output has the line already.
             log().error("{}", message, code == FAILED ? cause : null);

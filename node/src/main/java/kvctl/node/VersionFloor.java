@@ -47,7 +47,7 @@ public final class VersionFloor {
 
     /** Returns the file that holds a node's floor as a decimal number. */
     public static Path file(Path dataDirectory) {
-        return Origin.beside(dataDirectory, "version-floor");
+        return BootstrapRecord.beside(dataDirectory, "version-floor");
     }
 
     /** Returns a node's floor, or 0 if it was never restored from a checkpoint. */

@@ -21,9 +21,9 @@ import java.util.concurrent.atomic.AtomicInteger;
 import javax.net.ssl.SSLEngine;
 import kvctl.client.Credentials;
 import kvctl.client.KvClient;
-import kvctl.node.net.Accepted;
+import kvctl.node.net.InboundConnection;
 import kvctl.node.net.Server;
-import kvctl.node.net.Strangers;
+import kvctl.node.net.UnauthenticatedConnections;
 import kvctl.protocol.Certificates;
 import kvctl.protocol.Tls;
 import org.junit.jupiter.api.AfterAll;
@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** More connections than a node has memory for: it stays within its bounds, and others are served meanwhile. */
 @Timeout(600)
 class FloodTest {
-    private static final int CONNECTIONS = 4 * Strangers.MAX;
+    private static final int CONNECTIONS = 4 * UnauthenticatedConnections.MAX;
 
     @TempDir
     static Path directory;
@@ -92,7 +92,7 @@ class FloodTest {
                 flood.add(socket);
                 socket.getOutputStream().write(said);
             }
-            await().atMost(Duration.ofSeconds(20)).until(() -> cluster.strangers(1) == Strangers.MAX);
+            await().atMost(Duration.ofSeconds(20)).until(() -> cluster.strangers(1) == UnauthenticatedConnections.MAX);
             // Handshakes go on, and what they leave behind counts until the next collection.
             await().atMost(Duration.ofSeconds(20)).until(() -> usedBytes() - before < 32 << 20);
             try (KvClient client = cluster.client(20_000)) {
@@ -163,7 +163,7 @@ class FloodTest {
                 flood.add(new RawClient(plain.node(1)));
                 flood.get(i).sendBytes((i % 2 == 0 ? "*" : "GET / HTTP/1.1\r\nX:").getBytes(US_ASCII));
             }
-            await().atMost(Duration.ofSeconds(20)).until(() -> plain.strangers(1) == Strangers.MAX);
+            await().atMost(Duration.ofSeconds(20)).until(() -> plain.strangers(1) == UnauthenticatedConnections.MAX);
             for (String whole : List.of("GET /healthz HTTP/1.0\r\n\r\n", "ping\r\nquit\r\n")) {
                 try (RawClient other = new RawClient(plain.node(1))) {
                     other.sendBytes(whole.getBytes(US_ASCII));
@@ -223,9 +223,10 @@ class FloodTest {
                     assertThat(i).as("there is room for some").isGreaterThan(1);
                 }
             }
-            await().until(() ->
-                    ((PooledByteBufAllocator) Server.ALLOCATOR).metric().usedDirectMemory()
-                            < 2 * Accepted.UNFINISHED_BYTES); // The node may be refusing the last of them still.
+            await().until(() -> ((PooledByteBufAllocator) Server.ALLOCATOR)
+                            .metric()
+                            .usedDirectMemory()
+                    < 2 * InboundConnection.UNFINISHED_BYTES); // The node may be refusing the last of them still.
             try (KvClient client = plain.client(20_000)) {
                 client.put("k", "v");
             }

@@ -33,7 +33,7 @@ import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.node.auth.Access;
-import kvctl.node.auth.Exposure;
+import kvctl.node.auth.BindSafetyCheck;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Certificates;
 import kvctl.protocol.Hello;
@@ -371,15 +371,15 @@ class GuardedNodeTest {
         String tls = "tls: " + certs + "\n";
         for (String without : List.of("", tls, "tokens: " + certs + "\n")) {
             Topology topology = Topology.parse("c.yaml", yaml + without);
-            assertThat(Exposure.problem(topology, topology.node(1)))
+            assertThat(BindSafetyCheck.problem(topology, topology.node(1)))
                     .startsWith("n1 would be open to other machines on 0.0.0.0:7101, without TLS and")
                     .contains("kvctl cluster certs", "--insecure")
                     .doesNotContain("\n");
         }
         Topology guarded = Topology.parse("c.yaml", yaml + tls + "tokens: " + certs + "\n");
-        assertThat(Exposure.problem(guarded, guarded.node(1))).isNull();
+        assertThat(BindSafetyCheck.problem(guarded, guarded.node(1))).isNull();
         Topology local = Topology.defaults("c", 1, 1, 7101);
-        assertThat(Exposure.problem(local, local.node(1))).isNull();
+        assertThat(BindSafetyCheck.problem(local, local.node(1))).isNull();
     }
 
     @Test
@@ -411,6 +411,6 @@ class GuardedNodeTest {
                 nodes: { n1: { host: %s, port: 7101 }, n2: { host: %s, port: 7102 } }
                 groups: { g1: [n1] }
                 """.formatted(host, other));
-        return Exposure.unreachable(topology, topology.node(1));
+        return BindSafetyCheck.unreachable(topology, topology.node(1));
     }
 }

@@ -14,7 +14,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import kvctl.client.KvClient;
-import kvctl.node.net.Accepted;
+import kvctl.node.net.InboundConnection;
 import kvctl.node.net.Server;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.Frame;
@@ -302,7 +302,7 @@ class HostileClientTest {
             });
             for (int i = 0; i < 10; i++) {
                 assertThat(other.get("alive")).isEqualTo("1");
-                assertThat(patient.queuedAnswerBytes(1)).isLessThan(Accepted.ANSWER_BYTES + (2 << 20));
+                assertThat(patient.queuedAnswerBytes(1)).isLessThan(InboundConnection.ANSWER_BYTES + (2 << 20));
             }
             int values = 0;
             for (long id = 1; id <= asked[0]; id++) {
@@ -314,7 +314,7 @@ class HostileClientTest {
 
     @Test
     void A1_requestsOverTheLimitOfAConnectionAreRefused() throws Exception {
-        int asked = 3 * Accepted.MAX_IN_FLIGHT;
+        int asked = 3 * InboundConnection.MAX_IN_FLIGHT;
         try (RawClient client = client()) {
             for (int i = 0; i < asked; i++) {
                 client.ask(new Request.Put(tag(), bytes("k" + i % 10), bytes("v")), 30_000);
@@ -328,7 +328,7 @@ class HostileClientTest {
                     assertRefused(answer, Code.BUSY, "");
                 }
             }
-            assertThat(done).isGreaterThanOrEqualTo(Accepted.MAX_IN_FLIGHT);
+            assertThat(done).isGreaterThanOrEqualTo(InboundConnection.MAX_IN_FLIGHT);
         } catch (EOFException e) {
             throw new AssertionError("the node closed the connection", e);
         }

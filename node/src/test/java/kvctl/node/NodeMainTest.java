@@ -65,8 +65,8 @@ class NodeMainTest {
         ByteArrayOutputStream said = new ByteArrayOutputStream();
         try {
             System.setErr(new PrintStream(said, true, UTF_8));
-            int exit = NodeMain.run(
-                    new Orders(file.toString(), "solo", data, null, null, null, Orders.Secrets.NONE, null, false));
+            int exit = NodeMain.run(new NodeArguments(
+                    file.toString(), "solo", data, null, null, null, NodeArguments.Secrets.NONE, null, false));
             assertThat(exit).isEqualTo(NodeMain.UNUSABLE);
         } finally {
             System.setErr(before);

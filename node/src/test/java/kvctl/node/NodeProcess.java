@@ -26,8 +26,8 @@ final class NodeProcess {
     /** Entry point of the child. */
     public static void main(String[] args) {
         String launcher = args.length > 3 ? args[3] : null;
-        System.exit(NodeMain.run(new Orders(
-                args[0], args[1], Path.of(args[2]), null, null, null, Orders.Secrets.NONE, launcher, false)));
+        System.exit(NodeMain.run(new NodeArguments(
+                args[0], args[1], Path.of(args[2]), null, null, null, NodeArguments.Secrets.NONE, launcher, false)));
     }
 
     static NodeProcess start(Path topology, String name, Path data, String... launcher) throws IOException {

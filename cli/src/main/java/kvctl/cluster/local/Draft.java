@@ -16,7 +16,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import kvctl.node.control.Room;
+import kvctl.node.control.DiskWatermarks;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.SizeText;
 import kvctl.text.AtomicFile;
@@ -171,11 +171,11 @@ public final class Draft implements AutoCloseable {
     /** What running nodes need to go on is not taken from them. */
     private void checkRoom(long bytes) throws IOException {
         long left = Files.getFileStore(folder.root()).getUsableSpace();
-        if (left - bytes < Room.LITTLE_DISK_BYTES) {
+        if (left - bytes < DiskWatermarks.LITTLE_DISK_BYTES) {
             throw new UserException(
                     ExitCode.CONFIG,
                     "There is not enough space on the disk: " + SizeText.of(left) + " are free at " + cluster.root()
-                            + ", and running nodes need " + SizeText.of(Room.LITTLE_DISK_BYTES) + " of that.",
+                            + ", and running nodes need " + SizeText.of(DiskWatermarks.LITTLE_DISK_BYTES) + " of that.",
                     "kvctl checkpoint list shows the size of each checkpoint");
         }
     }

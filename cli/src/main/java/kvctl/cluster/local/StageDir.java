@@ -13,7 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import kvctl.node.external.Remark;
+import kvctl.node.external.ProgramDiagnostic;
 
 /**
  * The files of the process that runs the programs of a cluster. Only a cluster of programs has them:
@@ -26,7 +26,7 @@ import kvctl.node.external.Remark;
  *                          checks               number of the last check
  *                          messages-N.tsv       {@link kvctl.node.external.MessageLog}
  *                          ports.properties     {@link kvctl.node.external.tcp.ProgramPorts}
- *                          remarks.tsv          {@link Remark}
+ *                          remarks.tsv          {@link ProgramDiagnostic}
  * </pre>
  */
 public record StageDir(Path root) {
@@ -102,16 +102,18 @@ public record StageDir(Path root) {
      *
      * @param sinceMs since 1970
      */
-    public List<Remark> remarks(long sinceMs) {
-        Map<Remark.Kind, Remark> notable = new LinkedHashMap<>();
-        for (Remark remark : Remark.read(root)) {
+    public List<ProgramDiagnostic> remarks(long sinceMs) {
+        Map<ProgramDiagnostic.Kind, ProgramDiagnostic> notable = new LinkedHashMap<>();
+        for (ProgramDiagnostic remark : ProgramDiagnostic.read(root)) {
             if (remark.atMs() >= sinceMs) {
                 notable.merge(
-                        remark.kind(), remark, (first, later) -> later.kind() == Remark.Kind.RAFT ? first : later);
+                        remark.kind(),
+                        remark,
+                        (first, later) -> later.kind() == ProgramDiagnostic.Kind.RAFT ? first : later);
             }
         }
-        List<Remark> inTime = new ArrayList<>(notable.values());
-        inTime.sort(Comparator.comparingLong(Remark::atMs));
+        List<ProgramDiagnostic> inTime = new ArrayList<>(notable.values());
+        inTime.sort(Comparator.comparingLong(ProgramDiagnostic::atMs));
         return inTime;
     }
 }

@@ -17,9 +17,9 @@ import java.util.stream.Stream;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.StageDir;
-import kvctl.node.external.Actor;
-import kvctl.node.external.ProgramStage;
-import kvctl.node.external.Remark;
+import kvctl.node.external.ProgramDiagnostic;
+import kvctl.node.external.ProgramHost;
+import kvctl.node.external.ProgramNode;
 import kvctl.node.topology.Topology;
 
 /**
@@ -42,19 +42,20 @@ final class ProgramRun {
     private final ClusterDir dir;
     private final String node;
     private final ProgramCommand command;
-    private final ProgramStage stage;
+    private final ProgramHost stage;
     private final Process process;
     private final Process guard;
     private final InputStream logged;
     private final Thread logger = new Thread(this::log);
 
     /** Parts its log from that of the process before. */
-    private final String mark = "--- started again at " + Remark.timeOfDay(System.currentTimeMillis()) + " ---";
+    private final String mark =
+            "--- started again at " + ProgramDiagnostic.timeOfDay(System.currentTimeMillis()) + " ---";
 
     private volatile boolean hasLogged;
     private volatile boolean isOver;
 
-    private ProgramRun(ClusterDir dir, String node, ProgramCommand command, ProgramStage stage, boolean logsOutput)
+    private ProgramRun(ClusterDir dir, String node, ProgramCommand command, ProgramHost stage, boolean logsOutput)
             throws IOException {
         this.dir = dir;
         this.node = node;
@@ -78,7 +79,7 @@ final class ProgramRun {
 
     /** Starts it and records its process. @param words for its command, from the stage */
     static ProgramRun start(
-            ClusterDir dir, Topology topology, Topology.Node node, Map<String, String> words, ProgramStage stage)
+            ClusterDir dir, Topology topology, Topology.Node node, Map<String, String> words, ProgramHost stage)
             throws IOException {
         ProgramRun run = new ProgramRun(
                 dir,
@@ -102,7 +103,8 @@ final class ProgramRun {
 
     private void lookAfter(long startMs) {
         try {
-            Actor actor = stage.enter(node, new Actor.Cue(process, this::isPaused, this::dataBytes));
+            ProgramNode actor =
+                    stage.enter(node, new ProgramNode.ProcessInfo(process, this::isPaused, this::dataBytes));
             String problem = actor.open(startMs);
             boolean hasBegun = problem == null && process.isAlive();
             while (problem == null && !process.waitFor(LOOK_MS, TimeUnit.MILLISECONDS)) {

@@ -17,9 +17,9 @@ import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Time;
 import kvctl.node.NodeMain;
 import kvctl.node.auth.Access;
-import kvctl.node.external.ProgramStage;
-import kvctl.node.external.tcp.PortedPrograms;
+import kvctl.node.external.ProgramHost;
 import kvctl.node.external.tcp.ProgramPorts;
+import kvctl.node.external.tcp.TcpProgramDriver;
 import kvctl.node.topology.Topology;
 
 /**
@@ -34,7 +34,7 @@ public final class StageMain {
 
     private final ClusterDir dir;
     private final Topology topology;
-    private final ProgramStage stage;
+    private final ProgramHost stage;
 
     /** Null unless the programs have ports of their own. */
     private final ProgramPorts ports;
@@ -47,11 +47,11 @@ public final class StageMain {
         this.topology = Recorded.read(dir);
         Path folder = StageDir.of(dir).root();
         this.ports = topology.program().hasPort() ? new ProgramPorts(topology, folder) : null;
-        this.stage = new ProgramStage(
+        this.stage = new ProgramHost(
                 topology,
                 Access.read(dir.tokensDir()),
                 folder,
-                ports == null ? null : made -> new PortedPrograms(made, ports));
+                ports == null ? null : made -> new TcpProgramDriver(made, ports));
     }
 
     /** @param args the cluster's directory */

@@ -44,20 +44,20 @@ public final class HttpRequests {
     private static void read(HttpRequest request, byte[] body) {
         try {
             KeyRequest ask = KeyRequest.of(request);
-            SameSite.check(request, false, host -> false, ask != null && ask.changes());
+            CsrfGuard.check(request, false, host -> false, ask != null && ask.changes());
             if (ask != null) {
                 KeyRequest whole = ask.with(body, true);
                 byte[] value = whole.value() == null ? new byte[0] : whole.value();
                 again(whole.key(), value, "/set?value=" + encoded(value) + "&key=" + encoded(whole.key()));
                 again(whole.key(), value, "/v1/kv/" + encoded(whole.key()));
             }
-        } catch (Refusal refusal) {
+        } catch (HttpException refusal) {
             refusal.answer(true);
             refusal.answer(false);
         }
     }
 
-    private static void again(byte[] key, byte[] value, String uri) throws Refusal {
+    private static void again(byte[] key, byte[] value, String uri) throws HttpException {
         HttpRequest request = new DefaultHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.GET, uri);
         KeyRequest same = KeyRequest.of(request);
         boolean sameValue = same.value() == null || Arrays.equals(value, same.value());

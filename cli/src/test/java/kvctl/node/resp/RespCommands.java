@@ -7,7 +7,7 @@ import io.netty.buffer.Unpooled;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import kvctl.node.resp.command.Verb;
+import kvctl.node.resp.command.RedisCommand;
 
 /** What is understood of a connection's bytes before anything is done; for {@code kvctl.fuzz}, here to get at it. */
 public final class RespCommands {
@@ -22,7 +22,7 @@ public final class RespCommands {
         same(commands, commands(input, 1));
         ByteBuf arrays = Unpooled.buffer();
         for (byte[][] words : commands) {
-            Verb verb = Verb.of(words[0]);
+            RedisCommand verb = RedisCommand.of(words[0]);
             if (verb != null && verb.fits(words.length)) {
                 verb.keys(words);
             }

@@ -92,7 +92,7 @@ public final class Controller implements StateMachine {
 
     /** True if nodes of older versions can't read the entry that asks for it. */
     public static boolean changesMembers(Change change) {
-        return Placing.isFor(change);
+        return ReplicaPlacement.isFor(change);
     }
 
     private static ControllerCommand.Reconfigure command(Request.Reconfigure request) {
@@ -179,7 +179,7 @@ public final class Controller implements StateMachine {
     }
 
     private void readmit(ControllerCommand.Readmit readmit, long index) {
-        Roster roster = state.roster();
+        DesiredMembership roster = state.roster();
         Long known = roster.incarnations().get(readmit.nodeId());
         if (known == null || known != readmit.incarnation()) {
             List<ShardMap.Group> groups = state.map(first).groups();
@@ -188,7 +188,7 @@ public final class Controller implements StateMachine {
     }
 
     /** The answer to a request, and the roster if it is carried out. */
-    private record Decision(Response answer, Roster roster) {}
+    private record Decision(Response answer, DesiredMembership roster) {}
 
     /** What becomes of the request in the state as it is now; nothing is changed. */
     private Decision decide(ControllerCommand.Reconfigure request, long index) {
@@ -206,38 +206,40 @@ public final class Controller implements StateMachine {
         }
         Decision decision;
         try {
-            decision = Placing.isFor(request.change()) ? placing(request.change(), index) : moving(request.change());
-        } catch (Refusal e) {
+            decision = ReplicaPlacement.isFor(request.change())
+                    ? placing(request.change(), index)
+                    : moving(request.change());
+        } catch (InvalidChangeException e) {
             return answered(refused(e.getMessage()));
         }
         int left = state.movesLeft();
         if (left > 0) {
             return conflict("Configuration " + number + " still has " + left + " of "
-                    + Why.count(state.moves(), "move") + " to finish. Wait for "
+                    + PlanExplanation.count(state.moves(), "move") + " to finish. Wait for "
                     + (left == 1 ? "it" : "them") + " with kvctl wait migrated, then try again.");
         }
         return decision;
     }
 
-    private Decision moving(Change change) throws Refusal {
+    private Decision moving(Change change) throws InvalidChangeException {
         Configuration newest = state.newest();
         ShardMap now = state.map(first);
         Configuration after = new Sharding(newest, state.nextGroupId(), now).next(change);
-        return answered(new Response.Reconfigured(newest, after, Why.line(newest, after, change)));
+        return answered(new Response.Reconfigured(newest, after, PlanExplanation.line(newest, after, change)));
     }
 
     /** Nodes and replicas are no part of who owns which shard, but each change of them has a number, too. */
-    private Decision placing(Change change, long index) throws Refusal {
+    private Decision placing(Change change, long index) throws InvalidChangeException {
         Configuration newest = state.newest();
-        Placing placing = new Placing(state.map(first), first.nodes(), state.roster());
-        Roster next = placing.next(change, index);
+        ReplicaPlacement placing = new ReplicaPlacement(state.map(first), first.nodes(), state.roster());
+        DesiredMembership next = placing.next(change, index);
         Configuration after = next.equals(state.roster())
                 ? newest
                 : new Configuration(newest.number() + 1, newest.shardGroups(), placed(newest.groups(), next));
         return new Decision(new Response.Reconfigured(newest, after, placing.line(next)), next);
     }
 
-    private static List<Configuration.Group> placed(List<Configuration.Group> groups, Roster roster) {
+    private static List<Configuration.Group> placed(List<Configuration.Group> groups, DesiredMembership roster) {
         List<Configuration.Group> placed = new ArrayList<>();
         for (Configuration.Group group : groups) {
             Replicas replicas = roster.replicas().get(group.groupId());
@@ -303,7 +305,7 @@ public final class Controller implements StateMachine {
     }
 
     /** Where replicas are to be, beside the map. */
-    public Roster roster() {
+    public DesiredMembership roster() {
         loadIfReplaced();
         return state.roster();
     }

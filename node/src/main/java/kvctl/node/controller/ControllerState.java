@@ -27,7 +27,7 @@ final class ControllerState {
 
     private int nextGroupId;
     private ShardMap.Steering steering;
-    private Roster roster = Roster.FIRST;
+    private DesiredMembership roster = DesiredMembership.FIRST;
 
     /** Log index of the last entry that changed anything here. */
     private long revision;
@@ -58,7 +58,7 @@ final class ControllerState {
             for (int left = row.count(1); left > 0; left--) {
                 state.pending.set(row.varint(state.newest.shardGroups().length - 1));
             }
-            state.roster = Roster.read(row);
+            state.roster = DesiredMembership.read(row);
             row.end();
             return state;
         } catch (ProtocolException e) {
@@ -95,7 +95,7 @@ final class ControllerState {
         return revision;
     }
 
-    Roster roster() {
+    DesiredMembership roster() {
         return roster;
     }
 
@@ -139,7 +139,7 @@ final class ControllerState {
     }
 
     /** Changes nothing if it is the same. */
-    void roster(Roster next, long index) {
+    void roster(DesiredMembership next, long index) {
         if (!next.equals(roster)) {
             roster = next;
             revision = index;

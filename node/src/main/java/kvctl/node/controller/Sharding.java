@@ -37,9 +37,9 @@ final class Sharding {
 
     /**
      * @return the next configuration, or {@code newest} itself if it is already as wanted
-     * @throws Refusal if the change can't be made
+     * @throws InvalidChangeException if the change can't be made
      */
-    Configuration next(Change change) throws Refusal {
+    Configuration next(Change change) throws InvalidChangeException {
         if (change instanceof Change.Join join) {
             return join(join.groups());
         } else if (change instanceof Change.Leave leave) {
@@ -50,10 +50,10 @@ final class Sharding {
         throw new IllegalArgumentException("unknown change: " + change);
     }
 
-    private Configuration join(List<Change.NewGroup> joining) throws Refusal {
-        Refusal.unless(!joining.isEmpty(), "A join needs at least one group.");
+    private Configuration join(List<Change.NewGroup> joining) throws InvalidChangeException {
+        InvalidChangeException.unless(!joining.isEmpty(), "A join needs at least one group.");
         int has = newest.groups().size();
-        Refusal.unless(
+        InvalidChangeException.unless(
                 joining.size() <= GROUPS_MAX - has,
                 "A cluster can have at most " + GROUPS_MAX + " groups; it has " + has + ", and " + joining.size()
                         + " more are too many.");
@@ -61,15 +61,15 @@ final class Sharding {
         Set<String> names = new HashSet<>();
         String controller = first.group(ShardMap.CONTROLLER).name();
         for (Change.NewGroup group : joining) {
-            String name = Refusal.quoted(group.name());
-            Refusal.unless(
+            String name = InvalidChangeException.quoted(group.name());
+            InvalidChangeException.unless(
                     NAME.matcher(group.name()).matches(), name + " is not a valid group name: " + NAME_RULE + ".");
-            Refusal.unless(
+            InvalidChangeException.unless(
                     newest.group(group.name()) == null && !group.name().equals(controller),
                     "Group " + name + " already exists; choose another name.");
-            Refusal.unless(names.add(group.name()), "The join names group " + name + " twice.");
+            InvalidChangeException.unless(names.add(group.name()), "The join names group " + name + " twice.");
             checkNodes(group, name);
-            Refusal.unless(
+            InvalidChangeException.unless(
                     group.weight() >= 1,
                     "The weight of group " + name + " must be a whole number from 1, not " + group.weight() + ".");
             int groupId = nextGroupId + names.size() - 1;
@@ -78,9 +78,9 @@ final class Sharding {
         return balanced(groups);
     }
 
-    private void checkNodes(Change.NewGroup group, String name) throws Refusal {
+    private void checkNodes(Change.NewGroup group, String name) throws InvalidChangeException {
         int size = group.nodeIds().size();
-        Refusal.unless(
+        InvalidChangeException.unless(
                 size >= 1 && size <= NODES_PER_GROUP_MAX,
                 "Group " + name + " must have 1 to " + NODES_PER_GROUP_MAX + " nodes, not " + size + ".");
         Set<Integer> nodeIds = new HashSet<>();
@@ -89,34 +89,37 @@ final class Sharding {
                     .filter(each -> each.nodeId() == nodeId)
                     .findFirst()
                     .orElse(null);
-            Refusal.unless(node != null, "Group " + name + " can't use node " + nodeId + ": there is no such node.");
-            Refusal.unless(nodeIds.add(nodeId), "Node '" + node.name() + "' is listed twice for group " + name + ".");
+            InvalidChangeException.unless(
+                    node != null, "Group " + name + " can't use node " + nodeId + ": there is no such node.");
+            InvalidChangeException.unless(
+                    nodeIds.add(nodeId), "Node '" + node.name() + "' is listed twice for group " + name + ".");
         }
     }
 
-    private Configuration leave(List<String> leaving) throws Refusal {
-        Refusal.unless(!leaving.isEmpty(), "A leave needs at least one group.");
+    private Configuration leave(List<String> leaving) throws InvalidChangeException {
+        InvalidChangeException.unless(!leaving.isEmpty(), "A leave needs at least one group.");
         List<Configuration.Group> groups = new ArrayList<>(newest.groups());
         Set<String> names = new HashSet<>();
         for (String name : leaving) {
             Configuration.Group group = known(name);
-            Refusal.unless(names.add(name), "The leave names group " + Refusal.quoted(name) + " twice.");
+            InvalidChangeException.unless(
+                    names.add(name), "The leave names group " + InvalidChangeException.quoted(name) + " twice.");
             groups.remove(group);
         }
         int owned = 0;
         for (int groupId : newest.shardGroups()) {
             owned += groupId == ShardMap.NO_GROUP ? 0 : 1;
         }
-        Refusal.unless(
+        InvalidChangeException.unless(
                 !groups.isEmpty() || owned == 0,
-                "No group is left to take " + Why.count(owned, "shard") + " from " + listed(newest.groups())
+                "No group is left to take " + PlanExplanation.count(owned, "shard") + " from " + listed(newest.groups())
                         + "; join another group first.");
         return balanced(groups);
     }
 
-    private Configuration move(Change.Move move) throws Refusal {
+    private Configuration move(Change.Move move) throws InvalidChangeException {
         int shards = newest.shardGroups().length;
-        Refusal.unless(
+        InvalidChangeException.unless(
                 move.shardId() >= 0 && move.shardId() < shards,
                 "There is no shard " + move.shardId() + "; shards are 0 to " + (shards - 1) + ".");
         Configuration.Group group = known(move.group());
@@ -133,11 +136,11 @@ final class Sharding {
         return new Configuration(newest.number() + 1, shardGroups, List.copyOf(groups));
     }
 
-    private Configuration.Group known(String name) throws Refusal {
+    private Configuration.Group known(String name) throws InvalidChangeException {
         Configuration.Group group = newest.group(name);
-        Refusal.unless(
+        InvalidChangeException.unless(
                 group != null,
-                "There is no group " + Refusal.quoted(name)
+                "There is no group " + InvalidChangeException.quoted(name)
                         + (newest.groups().isEmpty() ? "." : "; the groups are " + listed(newest.groups()) + "."));
         return group;
     }

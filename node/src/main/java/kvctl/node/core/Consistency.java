@@ -17,12 +17,12 @@ import kvctl.raft.ReadFreshness;
  */
 final class Consistency {
     private final MultiRaft turn;
-    private final Groups groups;
+    private final ReplicaManager groups;
     private final Leaders leaders;
     private final Freshness usualRead;
     private final Ack usualAck;
 
-    Consistency(MultiRaft turn, Groups groups, Leaders leaders) {
+    Consistency(MultiRaft turn, ReplicaManager groups, Leaders leaders) {
         this.turn = turn;
         this.groups = groups;
         this.leaders = leaders;
@@ -56,11 +56,11 @@ final class Consistency {
     }
 
     /** A read that is not {@linkplain #isPlain plain}. */
-    void read(Waiting waiting, long nowMs) {
+    void read(RequestCallback waiting, long nowMs) {
         int groupId = waiting.groupId();
         Freshness wanted = wanted(waiting.pending());
         if (wanted.level() == Level.STALE) {
-            Waiting stale = waiting.relaxedTo(Level.STALE);
+            RequestCallback stale = waiting.relaxedTo(Level.STALE);
             ReadFreshness recency = turn.recency(groupId, nowMs);
             if (recency.isWhole() && (wanted.maxAgeMs() == 0 || recency.ageMs() <= wanted.maxAgeMs())) {
                 stale.done(0, null);
@@ -78,7 +78,7 @@ final class Consistency {
     }
 
     /** Says of an answer what it promises, if that is less than to be linearizable (HAZARDS C10). */
-    Response answer(Waiting waiting, int shardId, Response answer, long nowMs) {
+    Response answer(RequestCallback waiting, int shardId, Response answer, long nowMs) {
         if (waiting.relaxedTo() == null || answer instanceof Refused) {
             return answer;
         }
@@ -95,12 +95,12 @@ final class Consistency {
     }
 
     /** A read has failed because this replica does not lead, or not any more. */
-    Refused notLeader(Waiting waiting, long nowMs) {
+    Refused notLeader(RequestCallback waiting, long nowMs) {
         return isHere(waiting.pending()) ? tooOld(waiting, nowMs) : leaders.notLeader(waiting.groupId());
     }
 
     /** This replica's leader did not say how fresh it has to be. */
-    Refused tooOld(Waiting waiting, long nowMs) {
+    Refused tooOld(RequestCallback waiting, long nowMs) {
         ReadFreshness recency = turn.recency(waiting.groupId(), nowMs);
         String known;
         if (wanted(waiting.pending()).level() != Level.STALE || recency == null) {

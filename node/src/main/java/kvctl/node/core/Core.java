@@ -5,16 +5,16 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator.SplittableGenerator;
-import kvctl.node.control.Directory;
-import kvctl.node.control.Note;
-import kvctl.node.control.Notes;
-import kvctl.node.control.Room;
+import kvctl.node.control.ControlMessage;
+import kvctl.node.control.ControlSender;
+import kvctl.node.control.DiskWatermarks;
+import kvctl.node.control.ShardMapCache;
 import kvctl.node.controller.Controller;
-import kvctl.node.controller.Roster;
+import kvctl.node.controller.DesiredMembership;
 import kvctl.node.kv.KvMachine;
 import kvctl.node.migration.Membership;
+import kvctl.node.migration.MigrationLimits;
 import kvctl.node.migration.Migrator;
-import kvctl.node.migration.Pace;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.Response;
@@ -34,9 +34,9 @@ public final class Core {
     private final int nodeId;
     private final Storage storage;
     private final MultiRaft turn;
-    private final Groups groups;
-    private final Directory directory;
-    private final Room room;
+    private final ReplicaManager groups;
+    private final ShardMapCache directory;
+    private final DiskWatermarks room;
     private final Links links;
     private final Migrator migrator;
     private final Membership membership;
@@ -50,7 +50,7 @@ public final class Core {
     private long toldRevision = -1;
 
     /** To the other nodes: messages of replicas, and notes. */
-    public interface Links extends Outbox, Notes {
+    public interface Links extends Outbox, ControlSender {
         /** Bytes that may wait for a peer before entries and snapshot chunks for it are dropped. */
         long LOG_QUEUE_BYTES = 8 << 20;
 
@@ -101,25 +101,26 @@ public final class Core {
      * @param nowMs now, on the clock that the replicas are given
      */
     public Core(Topology topology, int nodeId, Ports ports, long nowMs) {
-        this(topology, nodeId, Pace.DEFAULT, ports, nowMs);
+        this(topology, nodeId, MigrationLimits.DEFAULT, ports, nowMs);
     }
 
     /** As the other one, with moves cut in another way; for simulations. */
-    public Core(Topology topology, int nodeId, Pace pace, Ports ports, long nowMs) {
+    public Core(Topology topology, int nodeId, MigrationLimits pace, Ports ports, long nowMs) {
         this.nodeId = nodeId;
         this.storage = ports.storage();
-        if (storage.facts().get(Directory.FACT) == null
+        if (storage.facts().get(ShardMapCache.FACT) == null
                 && storage.groups().stream().anyMatch(groupId -> storage.replica(groupId) != 0)) {
-            throw storage.forgot(Directory.FACT); // It would delete these replicas, and begin them anew (HAZARDS D11).
+            throw storage.forgot(
+                    ShardMapCache.FACT); // It would delete these replicas, and begin them anew (HAZARDS D11).
         }
         this.links = ports.links();
         Topology.Node self = topology.node(nodeId);
         this.room = topology.isInMemory()
-                ? new Room(nodeId, self.settings().memoryBytes() / 8, true, ports.links())
-                : new Room(nodeId, ports.links());
+                ? new DiskWatermarks(nodeId, self.settings().memoryBytes() / 8, true, ports.links())
+                : new DiskWatermarks(nodeId, ports.links());
         this.turn = new MultiRaft(nodeId, storage, this::send);
-        this.groups = new Groups(topology, self, turn, storage, room, ports.random());
-        this.directory = new Directory(nodeId, topology.shardMap(), storage.facts(), ports.links(), nowMs);
+        this.groups = new ReplicaManager(topology, self, turn, storage, room, ports.random());
+        this.directory = new ShardMapCache(nodeId, topology.shardMap(), storage.facts(), ports.links(), nowMs);
         this.migrator = new Migrator(nodeId, pace, turn, groups, directory::map, ports.links());
         this.membership = new Membership(turn, nodeId, groups, directory::map, directory::roster, ports.links());
         this.leaders = new Leaders(self, turn, room, directory::map);
@@ -160,14 +161,14 @@ public final class Core {
     }
 
     /** A note of another node. */
-    public void receive(int from, Note note, long nowMs) {
-        if (note instanceof Note.MapWanted wanted) {
+    public void receive(int from, ControlMessage note, long nowMs) {
+        if (note instanceof ControlMessage.MapWanted wanted) {
             directory.answer(from, wanted);
-        } else if (note instanceof Note.MapNews news) {
+        } else if (note instanceof ControlMessage.MapNews news) {
             follow(news.map(), news.roster(), nowMs);
-        } else if (note instanceof Note.RoomLeft left) {
+        } else if (note instanceof ControlMessage.RoomLeft left) {
             room.hear(from, left);
-        } else if (note instanceof Note.Placed || note instanceof Note.Lost) {
+        } else if (note instanceof ControlMessage.Placed || note instanceof ControlMessage.Lost) {
             membership.receive(from, note, nowMs);
         } else {
             migrator.receive(from, note, nowMs);
@@ -239,7 +240,7 @@ public final class Core {
         }
     }
 
-    private void follow(ShardMap news, Roster roster, long nowMs) {
+    private void follow(ShardMap news, DesiredMembership roster, long nowMs) {
         if (directory.learn(news, roster)) {
             obey(nowMs);
         }
@@ -280,8 +281,9 @@ public final class Core {
         }
         views.expire(nowMs);
         storage.maintain(nowMs);
-        if (room.of(nodeId) != Room.Level.ENOUGH) {
-            Room.Level better = Room.Level.values()[room.of(nodeId).ordinal() - 1];
+        if (room.of(nodeId) != DiskWatermarks.Level.ENOUGH) {
+            DiskWatermarks.Level better =
+                    DiskWatermarks.Level.values()[room.of(nodeId).ordinal() - 1];
             handOver(better, nowMs);
         }
     }
@@ -369,16 +371,16 @@ public final class Core {
     }
 
     /** The room on the node's own disk. */
-    public Room.Level room() {
+    public DiskWatermarks.Level room() {
         return room.of(nodeId);
     }
 
     /** Hands every leadership to the follower that is closest behind; returns the groups concerned. */
     public List<Integer> handOver(long nowMs) {
-        return handOver(Room.Level.NONE, nowMs);
+        return handOver(DiskWatermarks.Level.NONE, nowMs);
     }
 
-    private List<Integer> handOver(Room.Level needed, long nowMs) {
+    private List<Integer> handOver(DiskWatermarks.Level needed, long nowMs) {
         List<Integer> handed = new ArrayList<>();
         int last = 0;
         for (int groupId : turn.groups()) {

@@ -6,7 +6,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
-import kvctl.node.control.Room;
+import kvctl.node.control.DiskWatermarks;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -23,13 +23,13 @@ final class Leaders {
 
     private final Topology.Node self;
     private final MultiRaft turn;
-    private final Room room;
+    private final DiskWatermarks room;
     private final Supplier<ShardMap> newest;
     private volatile Set<Integer> led = Set.of();
     private volatile ShardMap map;
 
     /** @param newest map that this node knows, without leaders */
-    Leaders(Topology.Node self, MultiRaft turn, Room room, Supplier<ShardMap> newest) {
+    Leaders(Topology.Node self, MultiRaft turn, DiskWatermarks room, Supplier<ShardMap> newest) {
         this.self = self;
         this.turn = turn;
         this.room = room;
@@ -95,7 +95,7 @@ final class Leaders {
      * @param needed how much room it must have
      * @param preferred id of the one that is taken if it can be; 0: none
      */
-    RaftStatus.Peer closest(RaftStatus status, Room.Level needed, int preferred, long replicaMs) {
+    RaftStatus.Peer closest(RaftStatus status, DiskWatermarks.Level needed, int preferred, long replicaMs) {
         RaftStatus.Peer best = null;
         for (RaftStatus.Peer peer : status.peers()) {
             boolean able = isAlive(peer, replicaMs)

@@ -23,12 +23,12 @@ import kvctl.storage.DiskUsage;
 final class NodeReport {
     private final Core.Ports ports;
     private final MultiRaft turn;
-    private final Groups groups;
+    private final ReplicaManager groups;
     private final Migrator migrator;
     private final Leaders leaders;
 
     /** @param ports what the node runs on */
-    NodeReport(Core.Ports ports, MultiRaft turn, Groups groups, Migrator migrator, Leaders leaders) {
+    NodeReport(Core.Ports ports, MultiRaft turn, ReplicaManager groups, Migrator migrator, Leaders leaders) {
         this.ports = ports;
         this.turn = turn;
         this.groups = groups;
@@ -77,7 +77,7 @@ final class NodeReport {
     private NodeSight.Replica sight(RaftStatus status, long nowMs) {
         KvMachine machine = groups.machines().get(status.groupId());
         List<ShardState> shards = machine == null ? List.of() : machine.shards();
-        return Sights.of(
+        return ReplicaDiagnostics.of(
                 turn,
                 status,
                 nowMs,
@@ -127,12 +127,12 @@ final class NodeReport {
         return ports.facts().get().version();
     }
 
-    /** See {@link kvctl.node.control.Notes#older}. */
+    /** See {@link kvctl.node.control.ControlSender#older}. */
     String older(int version, boolean isThere) {
         return ports.links().older(version, isThere);
     }
 
-    /** See {@link kvctl.node.control.Notes#allNodesSupport}. */
+    /** See {@link kvctl.node.control.ControlSender#allNodesSupport}. */
     boolean allNodesSupport(int version) {
         return ports.links().allNodesSupport(version);
     }
@@ -160,7 +160,7 @@ final class NodeReport {
         return new NodeStatus.Replica(
                 status.groupId(),
                 leaders.name(status.groupId()),
-                Sights.role(status).word(),
+                ReplicaDiagnostics.role(status).word(),
                 status.currentTerm(),
                 status.leaderId(),
                 status.groupCommitIndex(),

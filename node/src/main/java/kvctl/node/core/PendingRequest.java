@@ -18,7 +18,7 @@ import kvctl.protocol.Response;
  * @param sinceNs when it came, as {@link System#nanoTime} told it; 0 if that is not counted
  */
 public record PendingRequest(
-        Door door,
+        ResponseSink door,
         long correlationId,
         Request request,
         Freshness freshness,
@@ -28,7 +28,7 @@ public record PendingRequest(
         int bytes,
         long sinceNs) {
     /** Where the answer goes: a connection, or a test. Called by the loop's thread. */
-    public interface Door {
+    public interface ResponseSink {
         /** Exactly once per request. */
         void answer(PendingRequest pending, Response response);
 
@@ -36,17 +36,18 @@ public record PendingRequest(
         boolean isFull();
     }
 
-    /** Instead of a large answer when {@link Door#isFull} (HAZARDS A1). */
+    /** Instead of a large answer when {@link ResponseSink#isFull} (HAZARDS A1). */
     public static final Response DOOR_FULL =
             new Response.Refused(Response.Code.BUSY, "The client reads answers more slowly than it sends requests.", 0);
 
     /** Takes apart what is asked for beside the request; when it came is not counted. */
-    public PendingRequest(Door door, long correlationId, Request asked, long deadlineMs, int bytes) {
+    public PendingRequest(ResponseSink door, long correlationId, Request asked, long deadlineMs, int bytes) {
         this(door, correlationId, asked, deadlineMs, bytes, 0);
     }
 
     /** As above. */
-    public PendingRequest(Door door, long correlationId, Request asked, long deadlineMs, int bytes, long sinceNs) {
+    public PendingRequest(
+            ResponseSink door, long correlationId, Request asked, long deadlineMs, int bytes, long sinceNs) {
         this(
                 door,
                 correlationId,
@@ -69,7 +70,7 @@ public record PendingRequest(
     }
 
     /** The same, answered through another door. */
-    public PendingRequest through(Door other) {
+    public PendingRequest through(ResponseSink other) {
         return new PendingRequest(other, correlationId, request, freshness, ack, wayId, deadlineMs, bytes, sinceNs);
     }
 

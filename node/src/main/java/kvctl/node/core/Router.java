@@ -30,11 +30,11 @@ import kvctl.raft.MultiRaft;
 final class Router {
     private final Topology.Node self;
     private final MultiRaft turn;
-    private final Groups groups;
+    private final ReplicaManager groups;
     private final Leaders leaders;
     private final NodeReport report;
     private final ShardViews views;
-    private final Timekeeper timekeeper;
+    private final ExpiryScheduler timekeeper;
     private final Watches watches;
     private final Consistency consistency;
     private final UpgradePolicy upgrades;
@@ -49,7 +49,7 @@ final class Router {
      */
     Router(
             MultiRaft turn,
-            Groups groups,
+            ReplicaManager groups,
             Leaders leaders,
             NodeReport report,
             ShardViews views,
@@ -60,7 +60,7 @@ final class Router {
         this.leaders = leaders;
         this.report = report;
         this.views = views;
-        this.timekeeper = new Timekeeper(turn, groups, groupId -> noRoom(groupId, true) == null);
+        this.timekeeper = new ExpiryScheduler(turn, groups, groupId -> noRoom(groupId, true) == null);
         this.watches = new Watches(groups);
         this.consistency = new Consistency(turn, groups, leaders);
         this.upgrades = new UpgradePolicy(groups, report);
@@ -361,8 +361,8 @@ final class Router {
         }
     }
 
-    private Waiting waiting(PendingRequest pending, int groupId) {
-        return new Waiting(this, pending, groupId, null);
+    private RequestCallback waiting(PendingRequest pending, int groupId) {
+        return new RequestCallback(this, pending, groupId, null);
     }
 
     /**
@@ -414,8 +414,8 @@ final class Router {
         return leaders.map().shardGroups().length;
     }
 
-    /** For {@link Waiting#done}: the write was applied or accepted, or the read may be served now. */
-    void done(Waiting waiting, long index, Object reply) {
+    /** For {@link RequestCallback#done}: the write was applied or accepted, or the read may be served now. */
+    void done(RequestCallback waiting, long index, Object reply) {
         PendingRequest pending = waiting.pending();
         Request request = pending.request();
         KvMachine machine = groups.machines().get(waiting.groupId());
@@ -461,7 +461,7 @@ final class Router {
     }
 
     /** @param mayWait for the entry that ends the key, if its time has come; without room for that entry the get is refused */
-    private void serve(Waiting waiting, Request.Get get, boolean mayWait) {
+    private void serve(RequestCallback waiting, Request.Get get, boolean mayWait) {
         int groupId = waiting.groupId();
         int shardId = Shards.of(get.key(), shards());
         KvMachine machine = groups.machines().get(groupId);
@@ -477,8 +477,8 @@ final class Router {
         waiting.pending().answer(answer);
     }
 
-    /** For {@link Waiting#failed}. */
-    void failed(Waiting waiting, CompletionCallback.Failure why) {
+    /** For {@link RequestCallback#failed}. */
+    void failed(RequestCallback waiting, CompletionCallback.Failure why) {
         int groupId = waiting.groupId();
         boolean write = changes(waiting.pending().request());
         Response answer = switch (why) {

@@ -10,10 +10,10 @@ import kvctl.protocol.Hello;
  * downgraded. Only the node's loop thread uses this class.
  */
 final class UpgradePolicy {
-    private final Groups groups;
+    private final ReplicaManager groups;
     private final NodeReport report;
 
-    UpgradePolicy(Groups groups, NodeReport report) {
+    UpgradePolicy(ReplicaManager groups, NodeReport report) {
         this.groups = groups;
         this.report = report;
     }

@@ -14,13 +14,13 @@ import kvctl.raft.MultiRaft;
  */
 final class VersionFloorEnforcer {
     private final MultiRaft turn;
-    private final Groups groups;
+    private final ReplicaManager groups;
     private final Set<Integer> groupsWithProposal = new HashSet<>();
 
     /** 0 if the node was never restored from a checkpoint. */
     private long floor;
 
-    VersionFloorEnforcer(MultiRaft turn, Groups groups) {
+    VersionFloorEnforcer(MultiRaft turn, ReplicaManager groups) {
         this.turn = turn;
         this.groups = groups;
     }

@@ -14,7 +14,7 @@ final class Watches {
 
     private static final long LONGEST_WAIT_MS = 5000;
 
-    private final Groups groups;
+    private final ReplicaManager groups;
     private final List<Open> open = new ArrayList<>();
     private long nextMs = Long.MAX_VALUE;
 
@@ -36,7 +36,7 @@ final class Watches {
         }
     }
 
-    Watches(Groups groups) {
+    Watches(ReplicaManager groups) {
         this.groups = groups;
     }
 

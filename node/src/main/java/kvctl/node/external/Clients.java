@@ -18,7 +18,7 @@ final class Clients {
     private static final int REMEMBERED = 1 << 16;
 
     /** @param reply gets the message and its body; null for both when the time is over */
-    private record Asked(int client, long deadlineMs, BiConsumer<Packet, JsonNode> reply) {}
+    private record Asked(int client, long deadlineMs, BiConsumer<MaelstromMessage, JsonNode> reply) {}
 
     private final Map<Long, Asked> open = new HashMap<>();
     private final Map<Long, Integer> over = new LinkedHashMap<>();
@@ -26,15 +26,16 @@ final class Clients {
     private long forgottenId;
 
     /** The message that is to be sent. @param reply see {@link Asked} */
-    Packet ask(long id, String node, ObjectNode body, long deadlineMs, BiConsumer<Packet, JsonNode> reply) {
+    MaelstromMessage ask(
+            long id, String node, ObjectNode body, long deadlineMs, BiConsumer<MaelstromMessage, JsonNode> reply) {
         int client = busy.nextClearBit(1);
         busy.set(client);
         open.put(id, new Asked(client, deadlineMs, reply));
-        return Packet.of("c" + client, node, body.put("msg_id", id));
+        return MaelstromMessage.of("c" + client, node, body.put("msg_id", id));
     }
 
     /** @return what is wrong with it, as the end of a sentence; null if nothing is */
-    String replied(Packet reply) {
+    String replied(MaelstromMessage reply) {
         JsonNode body = reply.tree();
         if (!body.path("in_reply_to").isIntegralNumber()) {
             return "without \"in_reply_to\", which must repeat the \"msg_id\" of the request";

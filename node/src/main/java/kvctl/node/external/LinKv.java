@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.charset.StandardCharsets;
 import java.util.regex.Pattern;
-import kvctl.node.external.Conduct.Answers;
+import kvctl.node.external.ProgramDriver.Answers;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
@@ -32,33 +32,36 @@ final class LinKv {
 
     private LinKv() {}
 
-    /** @throws Packet.Malformed with a sentence, if the protocol has no such request */
-    static ObjectNode body(Request request) throws Packet.Malformed {
+    /** @throws MaelstromMessage.Malformed with a sentence, if the protocol has no such request */
+    static ObjectNode body(Request request) throws MaelstromMessage.Malformed {
         if (request instanceof Request.Get get) {
-            return Packet.body("read").set("key", json(get.key()));
+            return MaelstromMessage.body("read").set("key", json(get.key()));
         } else if (request instanceof Request.Put put) {
-            return Packet.body("write").<ObjectNode>set("key", json(put.key())).set("value", json(put.value()));
+            return MaelstromMessage.body("write")
+                    .<ObjectNode>set("key", json(put.key()))
+                    .set("value", json(put.value()));
         } else if (request instanceof Request.CasValue cas) {
-            return Packet.body("cas")
+            return MaelstromMessage.body("cas")
                     .<ObjectNode>set("key", json(cas.key()))
                     .<ObjectNode>set("from", json(cas.expected()))
                     .set("to", json(cas.value()));
         } else if (request instanceof Request.Send send) {
             try {
-                return Packet.typed(new String(send.body(), StandardCharsets.UTF_8));
-            } catch (Packet.Malformed e) {
-                throw new Packet.Malformed("That is no body of a message: " + e.getMessage() + ".", e);
+                return MaelstromMessage.typed(new String(send.body(), StandardCharsets.UTF_8));
+            } catch (MaelstromMessage.Malformed e) {
+                throw new MaelstromMessage.Malformed("That is no body of a message: " + e.getMessage() + ".", e);
             }
         }
         String what =
                 request instanceof Request.Cas ? "versions" : "'" + request.op().word() + "'";
-        throw new Packet.Malformed("Maelstrom's lin-kv has no " + what + ": only get, put, and cas by value.", null);
+        throw new MaelstromMessage.Malformed(
+                "Maelstrom's lin-kv has no " + what + ": only get, put, and cas by value.", null);
     }
 
-    private static JsonNode json(byte[] bytes) throws Packet.Malformed {
+    private static JsonNode json(byte[] bytes) throws MaelstromMessage.Malformed {
         String text = Bytes.utf8OrNull(bytes);
         if (text == null) {
-            throw new Packet.Malformed("Keys and values of a program must be UTF-8 text, as JSON is.", null);
+            throw new MaelstromMessage.Malformed("Keys and values of a program must be UTF-8 text, as JSON is.", null);
         }
         return NUMBER.matcher(text).matches()
                 ? JsonNodeFactory.instance.numberNode(Long.parseLong(text))
@@ -66,7 +69,7 @@ final class LinKv {
     }
 
     /** Null if that is no reply to such a request. @param asked type of the request's body */
-    static Response response(Request request, String asked, Packet reply, JsonNode body) {
+    static Response response(Request request, String asked, MaelstromMessage reply, JsonNode body) {
         if (request instanceof Request.Send) {
             return value(reply.body());
         } else if (reply.type().equals("error")) {

@@ -64,7 +64,7 @@ public final class MessageLog {
         return ++lastNumber;
     }
 
-    void add(long number, long sentUs, String from, Packet packet, LoggedMessage.Fate fate) {
+    void add(long number, long sentUs, String from, MaelstromMessage packet, LoggedMessage.Fate fate) {
         try {
             if (lastNumber / BLOCK > block) {
                 begin(lastNumber / BLOCK);

@@ -6,13 +6,13 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import kvctl.node.external.LoggedMessage.Fate;
-import kvctl.node.fault.Held;
+import kvctl.node.fault.DelayedMessageQueue;
 import kvctl.node.fault.LinkRules;
 import kvctl.node.loop.RealClock;
 
 /** The links from one program to the others, which obey its faults as those of kvctl's own nodes do. For the stage's thread. */
 final class Network {
-    private final Actor sender;
+    private final ProgramNode sender;
     private final MessageLog log;
     private final ScheduledExecutorService loop;
     private final Function<Flight, Fate> arrival;
@@ -22,11 +22,11 @@ final class Network {
     static final class Flight {
         final long number;
         final int fromId;
-        final Packet packet;
+        final MaelstromMessage packet;
         private final long sentUs = MessageLog.nowUs();
         private boolean hasEnded;
 
-        Flight(long number, int fromId, Packet packet) {
+        Flight(long number, int fromId, MaelstromMessage packet) {
             this.number = number;
             this.fromId = fromId;
             this.packet = packet;
@@ -35,7 +35,7 @@ final class Network {
 
     private final class Link {
         private final int toId;
-        private final Held<Flight> held = new Held<>(sender.faults());
+        private final DelayedMessageQueue<Flight> held = new DelayedMessageQueue<>(sender.faults());
         private long wokenForMs;
 
         Link(int toId) {
@@ -63,14 +63,14 @@ final class Network {
     }
 
     /** @param arrival hands a message to its receiver, and says what came of that */
-    Network(Actor sender, MessageLog log, ScheduledExecutorService loop, Function<Flight, Fate> arrival) {
+    Network(ProgramNode sender, MessageLog log, ScheduledExecutorService loop, Function<Flight, Fate> arrival) {
         this.sender = sender;
         this.log = log;
         this.loop = loop;
         this.arrival = arrival;
     }
 
-    void send(int toId, Packet packet) {
+    void send(int toId, MaelstromMessage packet) {
         Flight flight = new Flight(log.nextNumber(), sender.id(), packet);
         LinkRules rules = sender.faults().messagesTo(toId);
         if (rules == null) {

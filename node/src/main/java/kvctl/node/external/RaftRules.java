@@ -3,7 +3,7 @@ package kvctl.node.external;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;
-import kvctl.node.external.Belief.Item;
+import kvctl.node.external.ReportedRaftState.Item;
 import kvctl.protocol.Role;
 
 /**
@@ -31,13 +31,13 @@ final class RaftRules {
     private final TreeMap<Long, Committed> committed = new TreeMap<>();
 
     /** The last belief of each node in which it had voted. */
-    private final Map<String, Belief> votes = new HashMap<>();
+    private final Map<String, ReportedRaftState> votes = new HashMap<>();
 
     /**
-     * @param before what the node believed until now; {@link Belief#UNTOLD} after a start
+     * @param before what the node believed until now; {@link ReportedRaftState#UNTOLD} after a start
      * @return the rule that it breaks, in a sentence or two; null: none
      */
-    String broken(String node, Belief before, Belief now) {
+    String broken(String node, ReportedRaftState before, ReportedRaftState now) {
         String[] breaks = {
             twoLeaders(node, now),
             secondVote(node, now),
@@ -63,7 +63,7 @@ final class RaftRules {
         }
     }
 
-    private String twoLeaders(String node, Belief now) {
+    private String twoLeaders(String node, ReportedRaftState now) {
         String other = now.role() == Role.LEADER && now.term() > 0 ? leaders.putIfAbsent(now.term(), node) : null;
         return other == null || other.equals(node)
                 ? null
@@ -71,13 +71,13 @@ final class RaftRules {
                         .formatted(other, node, now.term());
     }
 
-    private String secondVote(String node, Belief now) {
-        Belief voted = votes.get(node);
+    private String secondVote(String node, ReportedRaftState now) {
+        ReportedRaftState voted = votes.get(node);
         if (now.vote() == null || now.term() == 0 || voted != null && voted.term() > now.term()) {
             return null;
         }
         if (!now.vote().isEmpty()) {
-            votes.put(node, new Belief(now.role(), now.term(), 0, 1, null, now.vote()));
+            votes.put(node, new ReportedRaftState(now.role(), now.term(), 0, 1, null, now.vote()));
         }
         if (voted == null || voted.term() < now.term() || voted.vote().equals(now.vote())) {
             return null;
@@ -87,7 +87,7 @@ final class RaftRules {
                 .formatted(node, text(voted.vote()), now.term(), then);
     }
 
-    private String committedOtherwise(String node, Belief now) {
+    private String committedOtherwise(String node, ReportedRaftState now) {
         String broken = null;
         for (long index = now.first(); index <= now.commit() && now.at(index) != null; index++) {
             Committed before = committed.putIfAbsent(index, new Committed(node, now.at(index), now.term()));
@@ -100,7 +100,7 @@ final class RaftRules {
         return broken;
     }
 
-    private String lost(String node, Belief now) {
+    private String lost(String node, ReportedRaftState now) {
         if (now.role() != Role.LEADER || now.log() == null) {
             return null;
         }
@@ -115,7 +115,7 @@ final class RaftRules {
         return null;
     }
 
-    private String unmatched(String node, Belief now) {
+    private String unmatched(String node, ReportedRaftState now) {
         String broken = null;
         for (long index = now.first(); now.at(index) != null; index++) {
             Item item = now.at(index);
@@ -141,7 +141,7 @@ final class RaftRules {
         return broken;
     }
 
-    private static String countedCopies(String node, Belief before, Belief now) {
+    private static String countedCopies(String node, ReportedRaftState before, ReportedRaftState now) {
         boolean hasLed = before.role() == Role.LEADER && now.role() == Role.LEADER && before.term() == now.term();
         Item last = now.at(now.commit());
         return !hasLed || now.commit() <= before.commit() || last == null || last.term() >= now.term()

@@ -26,7 +26,7 @@ final class Services {
     }
 
     private ObjectNode timestamp(String type) {
-        return type.equals("ts") ? Packet.body("ts_ok").put("ts", timestamp++) : unknown(TIMESTAMPS, type);
+        return type.equals("ts") ? MaelstromMessage.body("ts_ok").put("ts", timestamp++) : unknown(TIMESTAMPS, type);
     }
 
     private ObjectNode key(String service, String type, JsonNode request) {
@@ -41,7 +41,7 @@ final class Services {
         if (held == null && (!creates || type.equals("read"))) {
             return error(LinKv.NO_SUCH_KEY, "there is no such key");
         } else if (type.equals("read")) {
-            return Packet.body("read_ok").set("value", held);
+            return MaelstromMessage.body("read_ok").set("value", held);
         } else if (type.equals("cas") && held != null && !held.equals(request.get("from"))) {
             return error(LinKv.PRECONDITION_FAILED, "the key holds " + held);
         }
@@ -50,7 +50,7 @@ final class Services {
             return error(LinKv.MALFORMED, "the new value is missing");
         }
         store.put(key, value);
-        return Packet.body(type + "_ok");
+        return MaelstromMessage.body(type + "_ok");
     }
 
     private static ObjectNode unknown(String service, String type) {
@@ -58,6 +58,6 @@ final class Services {
     }
 
     private static ObjectNode error(int code, String text) {
-        return Packet.body("error").put("code", code).put("text", text);
+        return MaelstromMessage.body("error").put("code", code).put("text", text);
     }
 }

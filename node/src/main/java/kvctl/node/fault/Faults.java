@@ -29,9 +29,9 @@ public final class Faults {
     private volatile int nodes;
     private final boolean enabled;
     private final Map<String, Injected> injected = new LinkedHashMap<>(); // event loop only
-    private final Set<Gate> gates = ConcurrentHashMap.newKeySet();
+    private final Set<PartitionFilter> gates = ConcurrentHashMap.newKeySet();
     private final Probes probes = new Probes();
-    private final Disk disk = new Disk();
+    private final DiskFaultInjector disk = new DiskFaultInjector();
     private final AtomicLong heldBytes = new AtomicLong();
     private volatile InForce inForce;
     private volatile Skew skew = Skew.NONE;
@@ -193,7 +193,7 @@ public final class Faults {
         probes.arrived(from, number, nowMs());
     }
 
-    Disk brokenDisk() {
+    DiskFaultInjector brokenDisk() {
         return disk;
     }
 
@@ -302,7 +302,7 @@ public final class Faults {
                 texts);
         disk.obey(rules);
         turnClock(rules);
-        gates.forEach(Gate::obey);
+        gates.forEach(PartitionFilter::obey);
         links.obey();
     }
 
@@ -335,11 +335,11 @@ public final class Faults {
         }
     }
 
-    void opened(Gate gate) {
+    void opened(PartitionFilter gate) {
         gates.add(gate);
     }
 
-    void closed(Gate gate) {
+    void closed(PartitionFilter gate) {
         gates.remove(gate);
     }
 

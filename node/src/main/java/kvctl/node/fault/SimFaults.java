@@ -11,7 +11,7 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
 /**
- * The faults of one simulated process. Commands make them as in a real node, at a {@link FaultDoor}, and the same rules and dice
+ * The faults of one simulated process. Commands make them as in a real node, at a {@link FaultRequestHandler}, and the same rules and dice
  * enforce them.
  */
 public final class SimFaults {
@@ -20,7 +20,7 @@ public final class SimFaults {
 
     private final Host host;
     private final Faults faults;
-    private final FaultDoor door;
+    private final FaultRequestHandler door;
     private final Map<Integer, Way> toNodes = new TreeMap<>();
     private final List<Way> holding = new ArrayList<>();
 
@@ -33,7 +33,7 @@ public final class SimFaults {
     public SimFaults(int nodeId, String name, int nodes, Host host) {
         this.host = host;
         this.faults = new Faults(nodeId, nodes, true);
-        this.door = new FaultDoor(name, faults);
+        this.door = new FaultRequestHandler(name, faults);
         faults.start(host, new Faults.Links() {
             @Override
             public void obey() {
@@ -76,7 +76,7 @@ public final class SimFaults {
     /** One direction of a link. */
     public final class Way {
         private final Supplier<LinkRules> rules;
-        private final Held<Runnable> held = new Held<>(faults);
+        private final DelayedMessageQueue<Runnable> held = new DelayedMessageQueue<>(faults);
         private long wokenForMs;
 
         private Way(Supplier<LinkRules> rules) {

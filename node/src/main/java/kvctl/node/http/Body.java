@@ -4,7 +4,7 @@ import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
 import java.util.concurrent.Future;
 import kvctl.node.loop.RealClock;
-import kvctl.node.net.Doorway;
+import kvctl.node.net.Gateway;
 import kvctl.protocol.Limits;
 
 /** The body of a request as it comes in, within the room that the node has for large ones (HAZARDS A1). */
@@ -14,7 +14,7 @@ public final class Body {
     /** So little needs no room of its own. */
     private static final int SMALL_BYTES = 16 << 10;
 
-    private final Doorway node;
+    private final Gateway node;
     private final long announced;
     private final int claimed;
     private byte[] bytes;
@@ -25,7 +25,7 @@ public final class Body {
     private Future<?> deadline;
 
     /** @param length as announced, at most {@link #MAX_BYTES}; -1: it will show */
-    Body(Doorway node, long length) {
+    Body(Gateway node, long length) {
         this.node = node;
         this.announced = length;
         this.claimed = length < 0 ? MAX_BYTES : length <= SMALL_BYTES ? 0 : (int) length;

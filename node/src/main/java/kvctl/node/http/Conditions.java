@@ -22,7 +22,7 @@ final class Conditions {
      *
      * @return empty if the write has no condition
      */
-    static List<Long> ofWrite(HttpHeaders headers, KeyRequest.Verb verb) throws Refusal {
+    static List<Long> ofWrite(HttpHeaders headers, KeyRequest.Verb verb) throws HttpException {
         List<String> match = items(headers, HttpHeaderNames.IF_MATCH);
         List<String> noneMatch = items(headers, HttpHeaderNames.IF_NONE_MATCH);
         if (match.isEmpty() && noneMatch.isEmpty()) {
@@ -42,8 +42,9 @@ final class Conditions {
             }
         }
         if (!isAllowed || versions.size() != match.size()) {
-            throw Refusal.bad("If-Match must be * or versions as in the ETag, and works with all writes but an append; "
-                    + "If-None-Match must be *, and works with PUT.");
+            throw HttpException.bad(
+                    "If-Match must be * or versions as in the ETag, and works with all writes but an append; "
+                            + "If-None-Match must be *, and works with PUT.");
         }
         return versions;
     }

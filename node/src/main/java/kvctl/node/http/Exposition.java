@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import kvctl.node.loop.Metrics;
-import kvctl.node.net.Machine;
+import kvctl.node.net.HostMetrics;
 import kvctl.protocol.Build;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.QuorumHealth;
@@ -72,7 +72,7 @@ final class Exposition {
      * @param backupMs when the last backup was complete; 0: never
      * @param ends null without TLS
      */
-    record Host(Machine.Costs costs, long backupMs, Tls.Ends ends, Build build) {}
+    record Host(HostMetrics.Costs costs, long backupMs, Tls.Ends ends, Build build) {}
 
     static String of(Figures figures) {
         Exposition out = new Exposition();
@@ -174,7 +174,7 @@ final class Exposition {
             sample(name, "certificate", "node").value(ends.certificateMs() / 1000);
             sample(name, "certificate", "authority").value(ends.authorityMs() / 1000);
         }
-        Machine.Costs costs = figures.host().costs();
+        HostMetrics.Costs costs = figures.host().costs();
         if (costs.processorMs() > 0) {
             seconds("process_cpu_seconds_total", COUNTER, "Processor time, of user and system.", costs.processorMs());
             seconds("kvctl_gc_seconds_total", COUNTER, "Time of garbage collections.", costs.collectorMs());

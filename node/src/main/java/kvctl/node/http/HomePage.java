@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpResponseStatus;
-import kvctl.node.net.Doorway;
+import kvctl.node.net.Gateway;
 import kvctl.protocol.NodeStatus;
 
 /**
@@ -43,7 +43,7 @@ final class HomePage {
     private HomePage() {}
 
     /** Names in it are those of a topology, which hold nothing that HTML knows. */
-    static Answer page(Doorway node, NodeStatus status) {
+    static Answer page(Gateway node, NodeStatus status) {
         StringBuilder rows = new StringBuilder();
         for (NodeStatus.Replica replica : status.replicas()) {
             rows.append("<tr><td>%s<td>%s<td>%s<td>%d<td>%d<td>%d"

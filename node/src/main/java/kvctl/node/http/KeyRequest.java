@@ -46,7 +46,7 @@ record KeyRequest(
         Map<String, String> said) {
     private static final String KEYS = "/v1/kv/";
 
-    /** An id as {@link Refusal} tells it, with the time in front. */
+    /** An id as {@link HttpException} tells it, with the time in front. */
     private static final Pattern TOLD = Pattern.compile("[0-9a-f]{11}-[0-9a-f]{1,16}-[1-9a-f][0-9a-f]{0,14}");
 
     private static final int MAX_PARAMETERS = 16;
@@ -93,9 +93,9 @@ record KeyRequest(
      * Reads the first line and the headers.
      *
      * @return null if the path is none of a key
-     * @throws Refusal if it makes no sense
+     * @throws HttpException if it makes no sense
      */
-    static KeyRequest of(HttpRequest request) throws Refusal {
+    static KeyRequest of(HttpRequest request) throws HttpException {
         QueryStringDecoder line = new QueryStringDecoder(request.uri(), ISO_8859_1, true, MAX_PARAMETERS, true);
         String path;
         Map<String, String> said = new TreeMap<>();
@@ -103,7 +103,7 @@ record KeyRequest(
             path = line.path();
             add(line, said, PARAMETERS);
         } catch (IllegalArgumentException e) {
-            throw Refusal.bad("The address can't be decoded: " + e.getMessage());
+            throw HttpException.bad("The address can't be decoded: " + e.getMessage());
         }
         boolean byPath = path.startsWith(KEYS);
         Verb verb = byPath ? ofMethod(request.method()) : ofPath(path, request.method());
@@ -117,11 +117,11 @@ record KeyRequest(
         String key = said.get("key");
         boolean mayFollow = !byPath && request.method().equals(HttpMethod.POST);
         if (key == null && !mayFollow || key != null && key.isEmpty()) {
-            throw Refusal.bad(
+            throw HttpException.bad(
                     "The key is missing. Try " + path.replaceAll("/$", "") + (byPath ? "/city" : "?key=city"));
         }
         if (said.get("value") == null && verb.hasValue() && !byPath && !mayFollow) {
-            throw Refusal.bad("The value is missing. Try " + path + "?key=city&value=Delhi");
+            throw HttpException.bad("The value is missing. Try " + path + "?key=city&value=Delhi");
         }
         if (verb.writes()) {
             checkBody(request.headers());
@@ -130,12 +130,12 @@ record KeyRequest(
     }
 
     /** The parameters of a request that takes only these; the header with its id is among them, if it may have one. */
-    static Map<String, String> parameters(HttpRequest request, List<String> known) throws Refusal {
+    static Map<String, String> parameters(HttpRequest request, List<String> known) throws HttpException {
         Map<String, String> said = new TreeMap<>();
         try {
             add(new QueryStringDecoder(request.uri(), ISO_8859_1, true, MAX_PARAMETERS, true), said, known);
         } catch (IllegalArgumentException e) {
-            throw Refusal.bad("The address can't be decoded: " + e.getMessage());
+            throw HttpException.bad("The address can't be decoded: " + e.getMessage());
         }
         if (known.contains("request-id")) {
             addId(request, said);
@@ -143,8 +143,8 @@ record KeyRequest(
         return said;
     }
 
-    private static void addId(HttpRequest request, Map<String, String> said) throws Refusal {
-        for (String header : List.of(Refusal.REQUEST_ID, "Idempotency-Key")) {
+    private static void addId(HttpRequest request, Map<String, String> said) throws HttpException {
+        for (String header : List.of(HttpException.REQUEST_ID, "Idempotency-Key")) {
             String id = request.headers().get(header);
             if (id != null) {
                 add("request-id", id, said);
@@ -153,18 +153,20 @@ record KeyRequest(
     }
 
     /** A body is the whole value as it is: a part of one, or one that is packed, would take its place. */
-    static void checkBody(HttpHeaders headers) throws Refusal {
+    static void checkBody(HttpHeaders headers) throws HttpException {
         if (headers.contains(HttpHeaderNames.CONTENT_RANGE)) {
-            throw Refusal.bad("Send the whole value, without Content-Range: writing a part of it is not supported.");
+            throw HttpException.bad(
+                    "Send the whole value, without Content-Range: writing a part of it is not supported.");
         }
         if (!isOnly("identity", Conditions.items(headers, HttpHeaderNames.CONTENT_ENCODING))) {
-            throw new Refusal(
+            throw new HttpException(
                             HttpResponseStatus.UNSUPPORTED_MEDIA_TYPE,
                             "Send the value without Content-Encoding: it would be stored in its compressed form.")
                     .with(HttpHeaderNames.ACCEPT_ENCODING, "identity");
         }
         if (!isOnly("chunked", Conditions.items(headers, HttpHeaderNames.TRANSFER_ENCODING))) {
-            throw new Refusal(HttpResponseStatus.NOT_IMPLEMENTED, "The only Transfer-Encoding that works is chunked.");
+            throw new HttpException(
+                    HttpResponseStatus.NOT_IMPLEMENTED, "The only Transfer-Encoding that works is chunked.");
         }
     }
 
@@ -172,20 +174,20 @@ record KeyRequest(
         return items.stream().allMatch(each -> each.isEmpty() || each.equalsIgnoreCase(coding));
     }
 
-    private static KeyRequest of(Verb verb, Map<String, String> said, List<Long> expected) throws Refusal {
+    private static KeyRequest of(Verb verb, Map<String, String> said, List<Long> expected) throws HttpException {
         String key = said.get("key");
         String value = said.get("value");
         if (value != null && !verb.hasValue()) {
-            throw Refusal.bad(
+            throw HttpException.bad(
                     "A request that reads or deletes can't have a value, nor one that counts or sets an end: nothing was done.");
         }
         String route = said.get("route");
         if (route != null && !route.equals("proxy") && !route.equals("redirect")) {
-            throw Refusal.bad("route must be proxy or redirect, not " + route);
+            throw HttpException.bad("route must be proxy or redirect, not " + route);
         }
         String id = said.get("request-id");
         if (id != null && id.isEmpty()) {
-            throw Refusal.bad("The request-id is empty.");
+            throw HttpException.bad("The request-id is empty.");
         }
         return new KeyRequest(
                         verb,
@@ -199,7 +201,7 @@ record KeyRequest(
                 .withNumbersChecked();
     }
 
-    private static Verb ofMethod(HttpMethod method) throws Refusal {
+    private static Verb ofMethod(HttpMethod method) throws HttpException {
         return switch (method.name()) {
             case "GET", "HEAD" -> Verb.GET;
             case "PUT" -> Verb.SET;
@@ -209,7 +211,7 @@ record KeyRequest(
         };
     }
 
-    private static Verb ofPath(String path, HttpMethod method) throws Refusal {
+    private static Verb ofPath(String path, HttpMethod method) throws HttpException {
         Verb verb = Verb.at(path);
         if (verb != null
                 && !method.equals(HttpMethod.GET)
@@ -219,15 +221,17 @@ record KeyRequest(
         return verb;
     }
 
-    static Refusal notAllowed(HttpMethod method, String allowed) {
-        return new Refusal(HttpResponseStatus.METHOD_NOT_ALLOWED, method + " is not allowed here; use " + allowed + ".")
+    static HttpException notAllowed(HttpMethod method, String allowed) {
+        return new HttpException(
+                        HttpResponseStatus.METHOD_NOT_ALLOWED, method + " is not allowed here; use " + allowed + ".")
                 .with(HttpHeaderNames.ALLOW, allowed);
     }
 
-    private static void add(QueryStringDecoder line, Map<String, String> said, List<String> known) throws Refusal {
+    private static void add(QueryStringDecoder line, Map<String, String> said, List<String> known)
+            throws HttpException {
         for (Map.Entry<String, List<String>> each : line.parameters().entrySet()) {
             if (!known.contains(each.getKey())) {
-                throw Refusal.bad(
+                throw HttpException.bad(
                         "There is no parameter '" + each.getKey() + "'; use " + String.join(", ", known) + ".");
             }
             for (String value : each.getValue()) {
@@ -236,24 +240,24 @@ record KeyRequest(
         }
     }
 
-    private static void add(String name, String value, Map<String, String> said) throws Refusal {
+    private static void add(String name, String value, Map<String, String> said) throws HttpException {
         if (said.putIfAbsent(name, value) != null) {
-            throw Refusal.bad("There is more than one " + name + ".");
+            throw HttpException.bad("There is more than one " + name + ".");
         }
     }
 
-    private static Reads reads(String said) throws Refusal {
+    private static Reads reads(String said) throws HttpException {
         Reads reads = said == null ? null : Reads.of(said);
         if (said != null && reads == null) {
-            throw Refusal.bad("read must be linearizable, lease, stale or stale:500ms, not " + said);
+            throw HttpException.bad("read must be linearizable, lease, stale or stale:500ms, not " + said);
         }
         return reads;
     }
 
-    private static Ack ack(String said) throws Refusal {
+    private static Ack ack(String said) throws HttpException {
         Ack ack = said == null ? null : Ack.of(said);
         if (said != null && ack == null) {
-            throw Refusal.bad("ack must be quorum or leader, not " + said);
+            throw HttpException.bad("ack must be quorum or leader, not " + said);
         }
         return ack;
     }
@@ -299,14 +303,14 @@ record KeyRequest(
         return Txn.integer(said.getOrDefault("by", "1").getBytes(ISO_8859_1));
     }
 
-    private KeyRequest withNumbersChecked() throws Refusal {
+    private KeyRequest withNumbersChecked() throws HttpException {
         if (said.containsKey("ttl") && verb != Verb.SET && verb != Verb.EXPIRE
                 || said.containsKey("by") && verb != Verb.INCR) {
-            throw Refusal.bad("ttl belongs to /set, PUT and /expire, and by to /incr: nothing was done.");
+            throw HttpException.bad("ttl belongs to /set, PUT and /expire, and by to /incr: nothing was done.");
         } else if (said.containsKey("ttl") && ttlMs() < 1) {
-            throw Refusal.bad("ttl must be a time such as 500ms, 30s or 2h, not " + said.get("ttl"));
+            throw HttpException.bad("ttl must be a time such as 500ms, 30s or 2h, not " + said.get("ttl"));
         } else if (by() == null) {
-            throw Refusal.bad("by must be an integer, not " + said.get("by"));
+            throw HttpException.bad("by must be an integer, not " + said.get("by"));
         }
         return this;
     }
@@ -316,24 +320,24 @@ record KeyRequest(
      *
      * @param form the body is said to be a form. {@code curl -d} says so of a plain value, too
      */
-    KeyRequest with(byte[] body, boolean form) throws Refusal {
+    KeyRequest with(byte[] body, boolean form) throws HttpException {
         String text = form ? new String(body, ISO_8859_1) : "";
         boolean fields = form && (key == null || !verb.hasValue() || isForm(text));
         if (value != null && body.length > 0 && !fields) {
-            throw Refusal.bad("There is a value in the address and another one in the body.");
+            throw HttpException.bad("There is a value in the address and another one in the body.");
         }
         KeyRequest whole = fields ? withFields(text) : this;
         if (whole.key == null || whole.key.length == 0) {
-            throw Refusal.bad("The key is missing: put it into the address or the form.");
+            throw HttpException.bad("The key is missing: put it into the address or the form.");
         }
         if (verb == Verb.EXPIRE && whole.ttlMs() == 0) {
-            throw Refusal.bad("The ttl is missing. Try /expire?key=city&ttl=30s");
+            throw HttpException.bad("The ttl is missing. Try /expire?key=city&ttl=30s");
         }
         if (whole.value != null || !verb.hasValue()) {
             return whole;
         }
         if (fields) {
-            throw Refusal.bad("The value is missing in the form: key=city&value=Delhi");
+            throw HttpException.bad("The value is missing in the form: key=city&value=Delhi");
         }
         return new KeyRequest(verb, key, body, expected, redirects, promises, id, said);
     }
@@ -344,13 +348,13 @@ record KeyRequest(
         return first.equals("value") || PARAMETERS.contains(first) && (value != null || text.contains("&value="));
     }
 
-    private KeyRequest withFields(String text) throws Refusal {
+    private KeyRequest withFields(String text) throws HttpException {
         Map<String, String> all = new TreeMap<>(said);
         String encoded = text.replace("#", "%23"); // The decoder takes it for an address, which ends there.
         try {
             add(new QueryStringDecoder(encoded, ISO_8859_1, false, MAX_PARAMETERS, true), all, PARAMETERS);
         } catch (IllegalArgumentException e) {
-            throw Refusal.bad("The form can't be decoded (a % is written %25): " + e.getMessage());
+            throw HttpException.bad("The form can't be decoded (a % is written %25): " + e.getMessage());
         }
         return of(verb, all, expected);
     }

@@ -35,7 +35,7 @@ record TxnRequest(Txn txn, RequestId id) {
 
     /** The fields of one condition or write, each taken once. */
     private record Fields(String place, Map<String, String> left) {
-        String text(String name) throws Refusal {
+        String text(String name) throws HttpException {
             String text = left.remove(name);
             if (text == null) {
                 throw bad(place + " has no " + name);
@@ -47,7 +47,7 @@ record TxnRequest(Txn txn, RequestId id) {
             return left.containsKey(name) || left.containsKey(name + "_base64");
         }
 
-        byte[] bytes(String name) throws Refusal {
+        byte[] bytes(String name) throws HttpException {
             try {
                 return left.containsKey(name + "_base64")
                         ? Base64.getDecoder().decode(text(name + "_base64"))
@@ -57,7 +57,7 @@ record TxnRequest(Txn txn, RequestId id) {
             }
         }
 
-        long number(String name) throws Refusal {
+        long number(String name) throws HttpException {
             Long number = Txn.integer(text(name).getBytes(UTF_8));
             if (number == null) {
                 throw bad("The " + name + " of " + place + " is not an integer");
@@ -65,7 +65,7 @@ record TxnRequest(Txn txn, RequestId id) {
             return number;
         }
 
-        long ttlMs() throws Refusal {
+        long ttlMs() throws HttpException {
             long ttlMs = DurationText.parseSecondsMs(text("ttl"));
             if (ttlMs < 1) {
                 throw bad("The ttl of " + place + " is not a time such as 500ms, 30s or 2h");
@@ -75,11 +75,11 @@ record TxnRequest(Txn txn, RequestId id) {
     }
 
     private interface Step<T> {
-        T of(Fields fields) throws Refusal;
+        T of(Fields fields) throws HttpException;
     }
 
     /** @param id what the client calls it; null: nothing */
-    static TxnRequest of(byte[] body, String id, long epochMs) throws Refusal {
+    static TxnRequest of(byte[] body, String id, long epochMs) throws HttpException {
         Txn txn;
         try (JsonParser in = Json.parser(body)) {
             txn = read(in);
@@ -93,7 +93,7 @@ record TxnRequest(Txn txn, RequestId id) {
         return new TxnRequest(txn, id == null ? null : KeyRequest.requestId(id, txn.firstKey(), what, epochMs));
     }
 
-    private static Txn read(JsonParser in) throws IOException, Refusal {
+    private static Txn read(JsonParser in) throws IOException, HttpException {
         List<Txn.Condition> conditions = new ArrayList<>();
         List<Txn.Write> writes = new ArrayList<>();
         expect(in.nextToken() == JsonToken.START_OBJECT, "The body is not an object");
@@ -109,7 +109,7 @@ record TxnRequest(Txn txn, RequestId id) {
     }
 
     private static <T> void readAll(JsonParser in, String list, Step<T> step, List<T> steps)
-            throws IOException, Refusal {
+            throws IOException, HttpException {
         expect(in.nextToken() == JsonToken.START_ARRAY, "'" + list + "' is not an array");
         while (in.nextToken() != JsonToken.END_ARRAY) {
             Fields fields = new Fields(list + "[" + steps.size() + "]", new TreeMap<>());
@@ -131,7 +131,7 @@ record TxnRequest(Txn txn, RequestId id) {
         }
     }
 
-    private static Txn.Condition condition(Fields fields) throws Refusal {
+    private static Txn.Condition condition(Fields fields) throws HttpException {
         byte[] key = fields.bytes("key");
         if (fields.has("version")) {
             return Txn.Condition.version(key, fields.number("version"));
@@ -145,7 +145,7 @@ record TxnRequest(Txn txn, RequestId id) {
         };
     }
 
-    private static Txn.Write write(Fields fields) throws Refusal {
+    private static Txn.Write write(Fields fields) throws HttpException {
         String op = fields.text("op");
         byte[] key = fields.bytes("key");
         return switch (op) {
@@ -159,14 +159,14 @@ record TxnRequest(Txn txn, RequestId id) {
         };
     }
 
-    private static void expect(boolean isSo, String otherwise) throws Refusal {
+    private static void expect(boolean isSo, String otherwise) throws HttpException {
         if (!isSo) {
             throw bad(otherwise);
         }
     }
 
-    private static Refusal bad(String problem) {
-        return Refusal.bad(problem + ". A transaction looks like " + EXAMPLE);
+    private static HttpException bad(String problem) {
+        return HttpException.bad(problem + ". A transaction looks like " + EXAMPLE);
     }
 
     Answer answer(Result result, ShardMap map) {
@@ -178,7 +178,7 @@ record TxnRequest(Txn txn, RequestId id) {
             fields.put("sum", result.sum());
         }
         fields.put("version", result.version());
-        KeyAnswers.addPlace(fields, result, map);
+        KeyHandler.addPlace(fields, result, map);
         HttpResponseStatus status = result.done() ? HttpResponseStatus.OK : HttpResponseStatus.PRECONDITION_FAILED;
         return Answer.of(status, Answer.JSON, Json.of(fields));
     }

@@ -16,8 +16,8 @@ import java.util.function.Consumer;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Watch;
-import kvctl.node.net.Doorway;
 import kvctl.node.net.EventBudget;
+import kvctl.node.net.Gateway;
 import kvctl.protocol.KeyEvent;
 
 /**
@@ -37,10 +37,10 @@ final class WatchStream {
     /** The events that were taken from the watch and are not completely written yet. They have the same version. */
     private final ArrayDeque<KeyEvent> unwritten = new ArrayDeque<>();
 
-    WatchStream(ChannelHandlerContext ctx, Doorway node, HttpRequest request) throws Refusal {
+    WatchStream(ChannelHandlerContext ctx, Gateway node, HttpRequest request) throws HttpException {
         Map<String, String> said = KeyRequest.parameters(request, PARAMETERS);
         if (said.containsKey("key") == said.containsKey("prefix")) {
-            throw Refusal.bad("A watch needs either a key or a prefix. Try /v1/watch?key=city");
+            throw HttpException.bad("A watch needs either a key or a prefix. Try /v1/watch?key=city");
         }
         KeyEvent.Scope scope = said.containsKey("key") ? KeyEvent.Scope.KEY : KeyEvent.Scope.PREFIX;
         byte[] watched = said.getOrDefault("key", said.get("prefix")).getBytes(ISO_8859_1);
@@ -52,7 +52,7 @@ final class WatchStream {
     }
 
     /** @param refused takes the answer if the watch can't begin */
-    void begin(Consumer<Refusal> refused) {
+    void begin(Consumer<HttpException> refused) {
         watch.begun().whenComplete((begun, failure) -> {
             if (failure != null) {
                 refused.accept(refusal(KvClient.failure(failure)));
@@ -69,10 +69,10 @@ final class WatchStream {
     }
 
     /** A browser stops connecting again only at a code of failure. */
-    private static Refusal refusal(KvException failure) {
+    private static HttpException refusal(KvException failure) {
         return failure.code() == KvException.Code.CONFLICT
-                ? new Refusal(HttpResponseStatus.GONE, failure.getMessage())
-                : Refusal.of(failure);
+                ? new HttpException(HttpResponseStatus.GONE, failure.getMessage())
+                : HttpException.of(failure);
     }
 
     private void tellPosition() {

@@ -17,10 +17,10 @@ import kvctl.storage.Tables;
 final class ChunkSource {
     private final Tables.Table kv;
     private final Tables.Table sessions;
-    private final ChangedRows changes;
+    private final MigrationChangeLog changes;
     private final KvRows rows;
 
-    ChunkSource(Tables.Table kv, Tables.Table sessions, ChangedRows changes, KvRows rows) {
+    ChunkSource(Tables.Table kv, Tables.Table sessions, MigrationChangeLog changes, KvRows rows) {
         this.kv = kv;
         this.sessions = sessions;
         this.changes = changes;
@@ -111,7 +111,7 @@ final class ChunkSource {
 
     private Cursor changes(BytesWriter out, Shard shard, Cursor at, int maxBytes) {
         long taken = at.change();
-        for (ChangedRows.Change change : changes.behind(shard, taken, maxBytes)) {
+        for (MigrationChangeLog.Change change : changes.behind(shard, taken, maxBytes)) {
             int start = out.size();
             byte[] key = change.rowKey();
             byte[] row = (change.isSession() ? sessions : kv).get(key);

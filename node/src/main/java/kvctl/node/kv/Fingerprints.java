@@ -2,7 +2,7 @@ package kvctl.node.kv;
 
 import com.dynatrace.hash4j.hashing.HashStream64;
 import com.dynatrace.hash4j.hashing.Hashing;
-import kvctl.node.kv.command.Once;
+import kvctl.node.kv.command.DeduplicatedCommand;
 import kvctl.node.kv.command.TxnCommand;
 import kvctl.node.kv.command.WriteCommand;
 import kvctl.protocol.Op;
@@ -21,7 +21,7 @@ final class Fingerprints {
     private Fingerprints() {}
 
     /** Returns the fingerprint of a command, which is never {@link #NONE}. */
-    static int of(Once command) {
+    static int of(DeduplicatedCommand command) {
         HashStream64 hash = Hashing.xxh3_64().hashStream();
         if (command instanceof WriteCommand wrapped) {
             Request.Write write = wrapped.write();
@@ -46,19 +46,19 @@ final class Fingerprints {
     }
 
     /** Returns whether the command can be a retry of the one that produced the stored result. */
-    static boolean isRetry(Once command, KeptResult earlier) {
+    static boolean isRetry(DeduplicatedCommand command, CachedResult earlier) {
         return earlier.fingerprint() == NONE ? couldProduce(command, earlier) : earlier.fingerprint() == of(command);
     }
 
     /** Compares what a result without a fingerprint reveals: the kind of command, and the size of a value that was put. */
-    private static boolean couldProduce(Once command, KeptResult result) {
+    private static boolean couldProduce(DeduplicatedCommand command, CachedResult result) {
         Request.Write write = command instanceof WriteCommand wrapped ? wrapped.write() : null;
         boolean isTxn = command instanceof TxnCommand;
         return switch (result.kind()) {
-            case KeptResult.WRITTEN ->
+            case CachedResult.WRITTEN ->
                 write == null ? !isTxn : write.op() == Op.APPEND || write.value().length == result.detail();
-            case KeptResult.UNCHANGED -> write == null ? !isTxn : write.op().hasVersion();
-            case KeptResult.TOO_LARGE -> true;
+            case CachedResult.UNCHANGED -> write == null ? !isTxn : write.op().hasVersion();
+            case CachedResult.TOO_LARGE -> true;
             default -> isTxn;
         };
     }

@@ -28,13 +28,13 @@ final class Keys {
     private final Tables.Table kv;
     private final Tables.Table ends;
     private final KvRows rows;
-    private final ChangedRows changes;
+    private final MigrationChangeLog changes;
     private final RecentEvents events;
 
     /** Bytes of all rows that were read so far. A small entry that reads a large row may write one, too. */
     long readBytes;
 
-    Keys(Tables tables, KvRows rows, ChangedRows changes, RecentEvents events) {
+    Keys(Tables tables, KvRows rows, MigrationChangeLog changes, RecentEvents events) {
         this.kv = tables.table("kv");
         this.ends = tables.table("ends");
         this.rows = rows;
@@ -112,12 +112,12 @@ final class Keys {
     }
 
     /** Restores the keys of a backup that do not exist. Each is written like a put: it takes a new version and produces an event. */
-    KeptResult restore(Shard shard, RestoreCommand restore, long index) {
+    CachedResult restore(Shard shard, RestoreCommand restore, long index) {
         if (restore.version() > shard.version) {
             shard.jumpToVersion(restore.version());
         }
         if (restore.rows().isEmpty() && shard.keys > 0) {
-            return new KeptResult(KeptResult.UNCHANGED, shard.keys, index, shard.version);
+            return new CachedResult(CachedResult.UNCHANGED, shard.keys, index, shard.version);
         }
         int added = 0;
         for (Response.Row saved : restore.rows()) {
@@ -132,7 +132,7 @@ final class Keys {
                 added++;
             }
         }
-        return new KeptResult(KeptResult.WRITTEN, shard.version, index, added);
+        return new CachedResult(CachedResult.WRITTEN, shard.version, index, added);
     }
 
     /** Restores a key as older releases did, so that their log entries replay to the same state. */

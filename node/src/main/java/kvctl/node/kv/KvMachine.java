@@ -9,8 +9,8 @@ import java.util.Locale;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.LongSupplier;
+import kvctl.node.kv.command.DeduplicatedCommand;
 import kvctl.node.kv.command.MoveCommand;
-import kvctl.node.kv.command.Once;
 import kvctl.node.kv.command.RestoreCommand;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.node.kv.command.TickCommand;
@@ -67,8 +67,8 @@ public final class KvMachine implements StateMachine {
     private final SortedSet<Integer> firstShards;
     private final ShardTable shards;
     private final Sessions sessions;
-    private final ChangedRows changes;
-    private final Moves moves;
+    private final MigrationChangeLog changes;
+    private final MigrationApplier moves;
     private final ChunkSource chunks;
     private final Keys keys;
     private final RecentEvents events;
@@ -110,9 +110,9 @@ public final class KvMachine implements StateMachine {
         Tables.Table sessionTable = tables.table("sessions");
         shards = new ShardTable(tables.table("shards"), rows);
         sessions = new Sessions(sessionTable, rows, sessionsPerShard);
-        changes = new ChangedRows(tables, rows);
+        changes = new MigrationChangeLog(tables, rows);
         keys = new Keys(tables, rows, changes, events);
-        moves = new Moves(tables, shards, keys, sessions);
+        moves = new MigrationApplier(tables, shards, keys, sessions);
         chunks = new ChunkSource(kv, sessionTable, changes, rows);
         loadIfReplaced();
     }
@@ -217,9 +217,11 @@ public final class KvMachine implements StateMachine {
             return applyVersionFloor(VersionFloorCommand.decode(command).floor());
         }
         if (UpgradeCommand.is(command)) {
-            return upgradeAndWrite(index, Once.decode(UpgradeCommand.unwrap(command)));
+            return upgradeAndWrite(index, DeduplicatedCommand.decode(UpgradeCommand.unwrap(command)));
         }
-        return TickCommand.is(command) ? tick(TickCommand.decode(command)) : write(index, Once.decode(command));
+        return TickCommand.is(command)
+                ? tick(TickCommand.decode(command))
+                : write(index, DeduplicatedCommand.decode(command));
     }
 
     private Response applyVersionFloor(long floor) {
@@ -234,7 +236,7 @@ public final class KvMachine implements StateMachine {
         return new Response.Ok();
     }
 
-    private Response upgradeAndWrite(long index, Once command) {
+    private Response upgradeAndWrite(long index, DeduplicatedCommand command) {
         Shard shard = shards.find(command.shardId());
         if (shard.serves()) {
             shard.isUpgraded = true;
@@ -261,7 +263,7 @@ public final class KvMachine implements StateMachine {
         }
     }
 
-    private Response write(long index, Once command) {
+    private Response write(long index, DeduplicatedCommand command) {
         Request.Tag tag = command.tag();
         Shard shard = shards.find(command.shardId());
         if (!shard.serves()) {
@@ -283,14 +285,14 @@ public final class KvMachine implements StateMachine {
         } else if (!isNamed && session.isStale(tag.seq())) {
             return expired(shard, "Write " + tag.seq() + " of its session");
         } else {
-            KeptResult earlier = session.earlier(tag.seq());
+            CachedResult earlier = session.earlier(tag.seq());
             if (earlier != null && !Fingerprints.isRetry(command, earlier)) {
                 return REQUEST_ID_REUSED;
             } else if (earlier != null) {
                 return earlier.response(groupId);
             }
         }
-        KeptResult result = execute(index, command, shard);
+        CachedResult result = execute(index, command, shard);
         sessions.keep(session, tag, shard.isUpgraded ? result.withFingerprint(Fingerprints.of(command)) : result);
         if (shard.status == ShardState.Status.COPYING) {
             if (result.tookEffect()) {
@@ -322,7 +324,7 @@ public final class KvMachine implements StateMachine {
                 shard.floorMs);
     }
 
-    private KeptResult execute(long index, Once command, Shard shard) {
+    private CachedResult execute(long index, DeduplicatedCommand command, Shard shard) {
         if (command instanceof WriteCommand write) {
             return execute(index, write.write(), shard);
         }
@@ -333,15 +335,15 @@ public final class KvMachine implements StateMachine {
             keys.sweep(shard, command.keys().size() + 1); // So rows go at least as fast as they come.
         }
         return command instanceof TxnCommand txn
-                ? new TxnRun(keys, shard, index).run(txn.txn())
+                ? new TxnExecutor(keys, shard, index).run(txn.txn())
                 : keys.restore(shard, (RestoreCommand) command, index);
     }
 
-    private KeptResult execute(long index, Request.Write write, Shard shard) {
+    private CachedResult execute(long index, Request.Write write, Shard shard) {
         byte[] key = Shard.rowKey(shard.id, write.key());
         if (write.op() == Op.PUT) {
             keys.put(shard, key, write.value());
-            return new KeptResult(KeptResult.WRITTEN, shard.version, index, write.value().length);
+            return new CachedResult(CachedResult.WRITTEN, shard.version, index, write.value().length);
         }
         byte[] old = keys.readToWrite(shard, key);
         long version = shard.versionOf(old);
@@ -351,12 +353,12 @@ public final class KvMachine implements StateMachine {
             default -> true;
         };
         if (!isAsExpected) {
-            return new KeptResult(KeptResult.UNCHANGED, version, index, shard.version);
+            return new CachedResult(CachedResult.UNCHANGED, version, index, shard.version);
         }
         boolean appends = write.op() == Op.APPEND;
         byte[] value = appends ? KvRows.appended(old, write.value()) : write.value();
         if (value.length > Limits.VALUE_MAX_BYTES) {
-            return new KeptResult(KeptResult.TOO_LARGE, value.length, index);
+            return new CachedResult(CachedResult.TOO_LARGE, value.length, index);
         }
         shard.version++;
         if (write.op() == Op.DELETE) {
@@ -364,7 +366,7 @@ public final class KvMachine implements StateMachine {
         } else {
             keys.replace(shard, key, old, value, appends ? KvRows.endMs(old) : KvRows.NEVER);
         }
-        return new KeptResult(KeptResult.WRITTEN, shard.version, index, value.length);
+        return new CachedResult(CachedResult.WRITTEN, shard.version, index, value.length);
     }
 
     /**

@@ -48,13 +48,13 @@ final class Session {
     }
 
     /** The result of an earlier try, or null if there was none. */
-    KeptResult earlier(long seq) {
+    CachedResult earlier(long seq) {
         int at = Arrays.binarySearch(seqs, from, to, seq);
-        return at < 0 ? null : new KeptResult(kinds[at], numbers[at], indexes[at], details[at], fingerprints[at]);
+        return at < 0 ? null : new CachedResult(kinds[at], numbers[at], indexes[at], details[at], fingerprints[at]);
     }
 
     /** Keeps the result of a write that was executed now, and forgets what its sender has the answers of. */
-    void keep(long seq, long tagAnsweredBelow, KeptResult result) {
+    void keep(long seq, long tagAnsweredBelow, CachedResult result) {
         answeredBelow = Math.max(answeredBelow, Math.max(tagAnsweredBelow, seq - Limits.SESSION_WINDOW + 1));
         while (from < to && seqs[from] < answeredBelow) {
             from++;
@@ -71,7 +71,7 @@ final class Session {
         to++;
     }
 
-    private void set(int at, long seq, KeptResult result) {
+    private void set(int at, long seq, CachedResult result) {
         seqs[at] = seq;
         numbers[at] = result.number();
         indexes[at] = result.index();
@@ -137,7 +137,7 @@ final class Session {
         for (int i = 0; i < size; i++) {
             long seq = session.answeredBelow + in.varint();
             int kind = in.u8();
-            KeptResult result = new KeptResult(kind & ~HAS_FINGERPRINT, in.varint(), in.varint(), in.varint());
+            CachedResult result = new CachedResult(kind & ~HAS_FINGERPRINT, in.varint(), in.varint(), in.varint());
             session.set(i, seq, (kind & HAS_FINGERPRINT) == 0 ? result : result.withFingerprint(in.u32()));
         }
         session.to = size;

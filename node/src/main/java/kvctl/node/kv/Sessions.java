@@ -126,7 +126,7 @@ final class Sessions {
     }
 
     /** Keeps the result of a write that was executed now. */
-    void keep(Session session, Request.Tag tag, KeptResult result) {
+    void keep(Session session, Request.Tag tag, CachedResult result) {
         results -= session.size();
         session.keep(tag.seq(), tag.answeredBelow(), result);
         results += session.size();

@@ -30,8 +30,8 @@ public final class Inbox {
 
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition filled = lock.newCondition();
-    private final ArrayDeque<Mail> control = new ArrayDeque<>();
-    private final ArrayDeque<Mail> log = new ArrayDeque<>();
+    private final ArrayDeque<InboundMessage> control = new ArrayDeque<>();
+    private final ArrayDeque<InboundMessage> log = new ArrayDeque<>();
     private final ArrayDeque<PendingRequest> requests = new ArrayDeque<>();
     private long logBytes;
     private long requestBytes;
@@ -69,10 +69,10 @@ public final class Inbox {
     }
 
     /** Takes messages of one frame; those over the bound are dropped, Raft sends again. */
-    public void offer(List<Mail> mails) {
+    public void offer(List<InboundMessage> mails) {
         lock.lock();
         try {
-            for (Mail mail : mails) {
+            for (InboundMessage mail : mails) {
                 if (!mail.isBulk()) {
                     if (control.size() < maxControl) {
                         control.add(mail);
@@ -141,7 +141,7 @@ public final class Inbox {
         try {
             control.removeIf(mail -> nodes.test(mail.from()));
             log.removeIf(mail -> nodes.test(mail.from()));
-            logBytes = log.stream().mapToLong(Mail::bytes).sum();
+            logBytes = log.stream().mapToLong(InboundMessage::bytes).sum();
         } finally {
             lock.unlock();
         }
@@ -181,14 +181,14 @@ public final class Inbox {
      * Moves one turn's worth to the lists: all control messages, then log messages up to about {@code maxBytes}, then
      * requests up to {@code maxCount} and about {@code maxBytes}.
      */
-    public void drain(List<Mail> mails, List<PendingRequest> taken, int maxCount, long maxBytes) {
+    public void drain(List<InboundMessage> mails, List<PendingRequest> taken, int maxCount, long maxBytes) {
         lock.lock();
         try {
             mails.addAll(control);
             control.clear();
             long left = maxBytes;
             while (left > 0 && !log.isEmpty()) {
-                Mail mail = log.poll();
+                InboundMessage mail = log.poll();
                 logBytes -= mail.bytes();
                 left -= mail.bytes();
                 mails.add(mail);

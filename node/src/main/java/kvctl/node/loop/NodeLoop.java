@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import kvctl.node.control.Note;
+import kvctl.node.control.ControlMessage;
 import kvctl.node.core.Core;
 import kvctl.node.core.PendingRequest;
 import kvctl.node.core.ReplicaClock;
@@ -48,10 +48,10 @@ public final class NodeLoop {
     private final Thread thread;
     private final CountDownLatch ended = new CountDownLatch(1);
 
-    private final List<Mail> mails = new ArrayList<>();
+    private final List<InboundMessage> mails = new ArrayList<>();
     private final List<PendingRequest> requests = new ArrayList<>();
-    private final Diary diary = new Diary(System::currentTimeMillis);
-    private final WayWatch ways;
+    private final NodeEventLog diary = new NodeEventLog(System::currentTimeMillis);
+    private final RequestTracer ways;
     private final Transitions transitions;
     private long watchedMs = Long.MIN_VALUE / 2;
     private long turnedMs;
@@ -83,7 +83,7 @@ public final class NodeLoop {
         this.faults = faults;
         this.transitions = new Transitions(core, storage.usage().place(), faults::texts, links.metrics(), diary);
         core.show(diary);
-        this.ways = new WayWatch(core);
+        this.ways = new RequestTracer(core);
         this.clock = new ReplicaClock(RealClock.nowMs(), System.currentTimeMillis(), faults::clock);
         this.fatal = fatal;
         this.thread = new Thread(this::run);
@@ -150,7 +150,7 @@ public final class NodeLoop {
             core.skip(skippedMs);
         }
         mails.forEach(mail -> take(mail, now));
-        ways.after(WayWatch.Part.HEARD);
+        ways.after(RequestTracer.Part.HEARD);
         requests.forEach(pending -> take(pending, realMs, now));
         mails.clear();
         requests.clear();
@@ -160,13 +160,13 @@ public final class NodeLoop {
         }
         core.prepare(now);
         links.messages().run();
-        ways.after(WayWatch.Part.SENT);
+        ways.after(RequestTracer.Part.SENT);
         save();
-        ways.after(WayWatch.Part.SAVED);
+        ways.after(RequestTracer.Part.SAVED);
         core.finish(clock.read(RealClock.nowMs(), 0));
-        ways.after(WayWatch.Part.APPLIED);
+        ways.after(RequestTracer.Part.APPLIED);
         links.messages().run();
-        ways.after(WayWatch.Part.ANSWERED);
+        ways.after(RequestTracer.Part.ANSWERED);
         links.answers().run();
         if (diary.takeVotes() || realMs - watchedMs >= WATCH_EVERY_MS) { // Who watches is not in slow motion.
             watchedMs = realMs;
@@ -180,14 +180,14 @@ public final class NodeLoop {
         }
     }
 
-    private void take(Mail mail, long nowMs) {
+    private void take(InboundMessage mail, long nowMs) {
         if (mail.note() == null) {
             if (mail.message() instanceof Message.InstallSnapshot chunk && chunk.done()) {
                 links.metrics().happened(Metrics.Event.SNAPSHOT_RECEIVED);
             }
             diary.hear(mail.message());
             core.receive(mail.groupId(), mail.from(), mail.message(), nowMs);
-        } else if (mail.note() instanceof Note.Probe probe) {
+        } else if (mail.note() instanceof ControlMessage.Probe probe) {
             faults.probeArrived(mail.from(), probe.number());
         } else {
             core.receive(mail.from(), mail.note(), nowMs);

@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import kvctl.node.control.Room;
+import kvctl.node.control.DiskWatermarks;
 import kvctl.node.core.Core;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.RaftStatus;
@@ -15,7 +15,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds what has changed since the last look, and writes it to the node's log for people, and to the {@link Diary}: roles,
+ * Finds what has changed since the last look, and writes it to the node's log for people, and to the {@link NodeEventLog}: roles,
  * terms, leaders, shards, faults, room. Never single requests, so a busy node writes no more than an idle one. One
  * thread uses it: the node's loop.
  */
@@ -26,9 +26,9 @@ final class Transitions {
     private final String storage;
     private final Supplier<Collection<String>> faults;
     private final Metrics metrics;
-    private final Diary diary;
+    private final NodeEventLog diary;
     private final Map<Integer, RaftStatus> seen = new TreeMap<>();
-    private Room.Level seenRoom = Room.Level.ENOUGH;
+    private DiskWatermarks.Level seenRoom = DiskWatermarks.Level.ENOUGH;
     private List<String> seenFaults = List.of();
     private ShardMap seenMap;
 
@@ -38,7 +38,7 @@ final class Transitions {
      * @param metrics where the same is counted
      * @param diary where the same is kept for who watches
      */
-    Transitions(Core core, String storage, Supplier<Collection<String>> faults, Metrics metrics, Diary diary) {
+    Transitions(Core core, String storage, Supplier<Collection<String>> faults, Metrics metrics, NodeEventLog diary) {
         this.diary = diary;
         this.core = core;
         this.storage = storage;
@@ -143,7 +143,7 @@ final class Transitions {
     }
 
     private void surroundings() {
-        Room.Level room = core.room();
+        DiskWatermarks.Level room = core.room();
         if (room != seenRoom) {
             seenRoom = room;
             LOG.warn(

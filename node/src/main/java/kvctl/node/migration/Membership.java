@@ -2,12 +2,12 @@ package kvctl.node.migration;
 
 import java.util.Set;
 import java.util.function.Supplier;
-import kvctl.node.control.Note;
-import kvctl.node.control.Notes;
+import kvctl.node.control.ControlMessage;
+import kvctl.node.control.ControlSender;
 import kvctl.node.controller.Controller;
+import kvctl.node.controller.DesiredMembership;
 import kvctl.node.controller.Replicas;
-import kvctl.node.controller.Roster;
-import kvctl.node.migration.Steps.Step;
+import kvctl.node.migration.ProposalTracker.Step;
 import kvctl.protocol.Hello;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.CompletionCallback;
@@ -19,7 +19,7 @@ import kvctl.raft.RaftStatus;
 /**
  * Brings the members of the groups that this node leads to where the roster wants them, one step at a time ({@link
  * Members#stepTowards}). What is to be done follows from the roster and from the group's own log alone, so any other leader
- * can go on at any time. The controller is told when it is done ({@link Note.Placed}): only then replicas that are no
+ * can go on at any time. The controller is told when it is done ({@link ControlMessage.Placed}): only then replicas that are no
  * members any more are deleted.
  *
  * <p>One thread uses it: the node's loop. No clocks, no dice.
@@ -41,9 +41,9 @@ public final class Membership {
     private final MultiRaft turn;
     private final Migrator.Hosted here;
     private final Supplier<ShardMap> map;
-    private final Supplier<Roster> roster;
-    private final Notes notes;
-    private final Steps steps;
+    private final Supplier<DesiredMembership> roster;
+    private final ControlSender notes;
+    private final ProposalTracker steps;
     private long nextMs;
 
     /**
@@ -55,15 +55,15 @@ public final class Membership {
             int nodeId,
             Migrator.Hosted here,
             Supplier<ShardMap> map,
-            Supplier<Roster> roster,
-            Notes notes) {
+            Supplier<DesiredMembership> roster,
+            ControlSender notes) {
         this.nodeId = nodeId;
         this.turn = turn;
         this.here = here;
         this.map = map;
         this.roster = roster;
         this.notes = notes;
-        this.steps = new Steps(turn, Pace.DEFAULT);
+        this.steps = new ProposalTracker(turn, MigrationLimits.DEFAULT);
     }
 
     /** When to call {@link #tick} next. */
@@ -99,7 +99,7 @@ public final class Membership {
         }
         Members next = now.stepTowards(replicas.members());
         if (next.equals(now)) {
-            tell(new Note.Placed(groupId, replicas.since(), nodeId));
+            tell(new ControlMessage.Placed(groupId, replicas.since(), nodeId));
             return;
         }
         Set<MembershipRisk> risks = turn.risks(groupId, members -> next, nowMs);
@@ -109,14 +109,14 @@ public final class Membership {
     }
 
     /** Tells all nodes: while the controller goes to other nodes, it is still where the map has it no more. */
-    private void tell(Note news) {
+    private void tell(ControlMessage news) {
         for (ShardMap.Node to : map.get().nodes()) {
             if (to.nodeId() != nodeId) {
                 notes.send(to.nodeId(), news);
-            } else if (news instanceof Note.Placed placed) {
+            } else if (news instanceof ControlMessage.Placed placed) {
                 take(placed);
             } else {
-                take((Note.Lost) news);
+                take((ControlMessage.Lost) news);
             }
         }
     }
@@ -124,28 +124,28 @@ public final class Membership {
     // --- at the controller's leader ---
 
     /** Takes what another node says of members, or what this node's own door says of one that it has refused. */
-    public void receive(int from, Note note, long nowMs) {
+    public void receive(int from, ControlMessage note, long nowMs) {
         steps.at(nowMs);
         if (from == nodeId) {
             tell(note);
-        } else if (note instanceof Note.Placed placed) {
+        } else if (note instanceof ControlMessage.Placed placed) {
             handOn(from, placed.tellerId(), placed);
             take(placed);
-        } else if (note instanceof Note.Lost lost) {
+        } else if (note instanceof ControlMessage.Lost lost) {
             handOn(from, lost.tellerId(), lost);
             take(lost);
         }
     }
 
     /** Who tells it may not reach the leader. */
-    private void handOn(int from, int tellerId, Note note) {
+    private void handOn(int from, int tellerId, ControlMessage note) {
         int leaderId = turn.leaderId(ShardMap.CONTROLLER);
         if (from == tellerId && leaderId != 0 && leaderId != nodeId && leaderId != from) {
             notes.send(leaderId, note);
         }
     }
 
-    private void take(Note.Placed placed) {
+    private void take(ControlMessage.Placed placed) {
         Replicas replicas =
                 leadsController() ? here.controller().roster().replicas().get(placed.groupId()) : null;
         if (replicas != null && !replicas.isDone() && replicas.since() == placed.since()) {
@@ -158,7 +158,7 @@ public final class Membership {
      * holds all that the group has committed (HAZARDS D11). But a second process under the name of a node that runs has to
      * stay out.
      */
-    private void take(Note.Lost lost) {
+    private void take(ControlMessage.Lost lost) {
         if (!leadsController()
                 || notes.reachesOther(lost.nodeId(), lost.incarnation())
                 || notes.older(Hello.CHANGES_MEMBERS, true) != null) {

@@ -6,13 +6,13 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
-import kvctl.node.control.Note;
-import kvctl.node.control.Notes;
-import kvctl.node.control.Room;
+import kvctl.node.control.ControlMessage;
+import kvctl.node.control.ControlSender;
+import kvctl.node.control.DiskWatermarks;
 import kvctl.node.controller.Controller;
 import kvctl.node.kv.KvMachine;
 import kvctl.node.kv.ShardState;
-import kvctl.node.migration.Steps.Step;
+import kvctl.node.migration.ProposalTracker.Step;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.MultiRaft;
 
@@ -22,11 +22,11 @@ import kvctl.raft.MultiRaft;
  * at any time. A move in steps:
  *
  * <ol>
- *   <li>The receiving group's leader asks a node of the source for the piece after its cursor ({@link Note.Pull}, {@link
- *       Taker}).
- *   <li>The source's leader begins to note changes (copy), and freezes the shard when few of them are left ({@link Giver}).
+ *   <li>The receiving group's leader asks a node of the source for the piece after its cursor ({@link ControlMessage.Pull}, {@link
+ *       MigrationTarget}).
+ *   <li>The source's leader begins to note changes (copy), and freezes the shard when few of them are left ({@link MigrationSource}).
  *   <li>Each piece becomes an entry of the receiving group (install); the last one makes it serve the shard.
- *   <li>The receiving leader tells the controller ({@link Note.Arrived}), whose leader makes an entry of it; the map changes.
+ *   <li>The receiving leader tells the controller ({@link ControlMessage.Arrived}), whose leader makes an entry of it; the map changes.
  *   <li>The source's leader sees that in the map and deletes what it has (drop).
  * </ol>
  *
@@ -42,7 +42,7 @@ public final class Migrator {
         Controller controller();
 
         /** What the nodes' disks can take. */
-        Room room();
+        DiskWatermarks room();
     }
 
     private final int nodeId;
@@ -50,26 +50,32 @@ public final class Migrator {
     private final Hosted here;
     private final SortedMap<Integer, KvMachine> machines;
     private final Supplier<ShardMap> map;
-    private final Notes notes;
-    private final Steps steps;
-    private final Giver giver;
-    private final Taker taker;
+    private final ControlSender notes;
+    private final ProposalTracker steps;
+    private final MigrationSource giver;
+    private final MigrationTarget taker;
     private Set<Integer> led = Set.of();
     private long seenRevision = -1;
     private long seenSteps;
     private long rounds;
 
     /** @param map the newest known, without leaders */
-    public Migrator(int nodeId, Pace pace, MultiRaft turn, Hosted here, Supplier<ShardMap> map, Notes notes) {
+    public Migrator(
+            int nodeId,
+            MigrationLimits pace,
+            MultiRaft turn,
+            Hosted here,
+            Supplier<ShardMap> map,
+            ControlSender notes) {
         this.nodeId = nodeId;
         this.turn = turn;
         this.here = here;
         this.machines = here.machines();
         this.map = map;
         this.notes = notes;
-        steps = new Steps(turn, pace);
-        giver = new Giver(nodeId, turn, machines, map, notes, steps);
-        taker = new Taker(nodeId, turn, here.room(), steps);
+        steps = new ProposalTracker(turn, pace);
+        giver = new MigrationSource(nodeId, turn, machines, map, notes, steps);
+        taker = new MigrationTarget(nodeId, turn, here.room(), steps);
     }
 
     private boolean leads(int groupId) {
@@ -140,7 +146,7 @@ public final class Migrator {
                     arrived(groupId, shard, current);
                     continue;
                 }
-                Note.Pull own = taker.receive(groupId, state, current, taken, notes);
+                ControlMessage.Pull own = taker.receive(groupId, state, current, taken, notes);
                 if (own != null) {
                     receive(nodeId, own, steps.nowMs());
                 }
@@ -154,7 +160,7 @@ public final class Migrator {
         if (!steps.isDue(step)) {
             return;
         }
-        Note.Arrived arrived = new Note.Arrived(shardId, current.number(), nodeId);
+        ControlMessage.Arrived arrived = new ControlMessage.Arrived(shardId, current.number(), nodeId);
         // To all: while the controller goes to other nodes, it is still where the map has it no more.
         for (ShardMap.Node to : current.nodes()) {
             if (to.nodeId() == nodeId) {
@@ -166,7 +172,7 @@ public final class Migrator {
     }
 
     /** At the controller's leader. */
-    private void take(Note.Arrived arrived) {
+    private void take(ControlMessage.Arrived arrived) {
         Controller controller = here.controller();
         boolean pending = controller != null
                 && leads(ShardMap.CONTROLLER)
@@ -178,16 +184,16 @@ public final class Migrator {
     }
 
     /** Takes what another node says of moves; other notes are not for it. */
-    public void receive(int from, Note note, long nowMs) {
+    public void receive(int from, ControlMessage note, long nowMs) {
         steps.at(nowMs);
-        if (note instanceof Note.Pull pull) {
-            Note.Piece own = giver.take(from, pull);
+        if (note instanceof ControlMessage.Pull pull) {
+            ControlMessage.Piece own = giver.take(from, pull);
             if (own != null) {
                 receive(nodeId, own, nowMs);
             }
-        } else if (note instanceof Note.Piece piece) {
+        } else if (note instanceof ControlMessage.Piece piece) {
             taker.take(piece, machines.get(piece.toGroupId()), map.get());
-        } else if (note instanceof Note.Arrived arrived) {
+        } else if (note instanceof ControlMessage.Arrived arrived) {
             int leaderId = turn.leaderId(ShardMap.CONTROLLER);
             if (from == arrived.tellerId() && leaderId != 0 && leaderId != nodeId && leaderId != from) {
                 notes.send(leaderId, arrived); // Who tells it may not reach the leader.

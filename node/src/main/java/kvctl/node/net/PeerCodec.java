@@ -2,9 +2,9 @@ package kvctl.node.net;
 
 import java.util.ArrayList;
 import java.util.List;
-import kvctl.node.control.Note;
-import kvctl.node.control.NoteCodec;
-import kvctl.node.loop.Mail;
+import kvctl.node.control.ControlMessage;
+import kvctl.node.control.ControlMessageCodec;
+import kvctl.node.loop.InboundMessage;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;
@@ -97,15 +97,15 @@ public final class PeerCodec {
     }
 
     /** Notes are of no group; a zero stands in its place. */
-    public static void write(BytesWriter out, Note note) {
+    public static void write(BytesWriter out, ControlMessage note) {
         number(out, 0);
         out.u8(NOTE);
-        NoteCodec.write(out, note);
+        ControlMessageCodec.write(out, note);
     }
 
     /** Reads all messages and notes of a frame's body; {@code from} is written into each. */
-    public static List<Mail> readAll(BytesReader in, int from) throws ProtocolException {
-        List<Mail> mails = new ArrayList<>();
+    public static List<InboundMessage> readAll(BytesReader in, int from) throws ProtocolException {
+        List<InboundMessage> mails = new ArrayList<>();
         while (in.remaining() > 0) {
             int before = in.remaining();
             int groupId = in.varint(Integer.MAX_VALUE);
@@ -113,9 +113,9 @@ public final class PeerCodec {
             if (kind == NOTE && groupId != 0) {
                 throw new ProtocolException("a note is of no group");
             }
-            Note note = kind == NOTE ? NoteCodec.read(in) : null;
+            ControlMessage note = kind == NOTE ? ControlMessageCodec.read(in) : null;
             Message message = kind == NOTE ? null : readMessage(kind, in);
-            mails.add(new Mail(from, groupId, message, note, before - in.remaining()));
+            mails.add(new InboundMessage(from, groupId, message, note, before - in.remaining()));
         }
         return mails;
     }

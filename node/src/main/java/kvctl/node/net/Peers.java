@@ -22,14 +22,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLException;
-import kvctl.node.auth.Self;
-import kvctl.node.control.Note;
+import kvctl.node.auth.NodeIdentity;
+import kvctl.node.control.ControlMessage;
 import kvctl.node.core.Core;
+import kvctl.node.fault.DelayedMessageQueue;
 import kvctl.node.fault.Faults;
-import kvctl.node.fault.Gate;
-import kvctl.node.fault.Held;
 import kvctl.node.fault.LinkRules;
-import kvctl.node.loop.Mail;
+import kvctl.node.fault.PartitionFilter;
+import kvctl.node.loop.InboundMessage;
 import kvctl.node.loop.RealClock;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesWriter;
@@ -69,7 +69,7 @@ public final class Peers implements Core.Links {
     private static final int BACKOFF_MAX_MS = 500;
     private static final int REFUSED_BACKOFF_MS = 2000;
 
-    private final Self self;
+    private final NodeIdentity self;
     private final Executor helper;
     private final Faults faults;
     private final Runnable wake;
@@ -90,7 +90,7 @@ public final class Peers implements Core.Links {
      * @param faults that the links obey
      * @param wake makes the loop's thread call {@link #flush} soon
      */
-    public Peers(Self self, EventLoopGroup threads, Executor helper, Faults faults, Runnable wake) {
+    public Peers(NodeIdentity self, EventLoopGroup threads, Executor helper, Faults faults, Runnable wake) {
         this.self = self;
         this.helper = helper;
         this.faults = faults;
@@ -151,7 +151,7 @@ public final class Peers implements Core.Links {
     }
 
     @Override
-    public void send(int to, Note note) {
+    public void send(int to, ControlMessage note) {
         Link link = link(to);
         if (link != null) {
             link.add(note);
@@ -162,7 +162,7 @@ public final class Peers implements Core.Links {
     public void flush() {
         if (faults.enabled()) {
             for (Probe next = probes.poll(); next != null; next = probes.poll()) {
-                send(next.to(), new Note.Probe(next.number()));
+                send(next.to(), new ControlMessage.Probe(next.number()));
             }
         }
         each(Link::flush);
@@ -280,7 +280,7 @@ public final class Peers implements Core.Links {
         private int controlStart = -1;
         private int logStart = -1;
 
-        private final Held<Parcel> held = new Held<>(faults);
+        private final DelayedMessageQueue<DelayedMessage> held = new DelayedMessageQueue<>(faults);
         private long wokenForMs;
 
         private Channel dialled;
@@ -302,35 +302,35 @@ public final class Peers implements Core.Links {
         }
 
         void add(int groupId, Message message) {
-            if (askedMs == NEVER_MS && Mail.isAnswered(message)) {
+            if (askedMs == NEVER_MS && InboundMessage.isAnswered(message)) {
                 askedMs = RealClock.nowMs();
             }
-            boolean bulk = Mail.isOrdered(message);
-            boolean large = bulk && !Mail.isHeartbeat(message);
+            boolean bulk = InboundMessage.isOrdered(message);
+            boolean large = bulk && !InboundMessage.isHeartbeat(message);
             LinkRules rules = faults.messagesTo(peer.id());
             if (rules != null || !held.isEmpty()) {
                 BytesWriter own = new BytesWriter();
                 PeerCodec.write(own, groupId, message);
-                hold(rules, new Parcel(bulk, large, own.toBytes()));
+                hold(rules, new DelayedMessage(bulk, large, own.toBytes()));
             } else if (hasRoom(large)) {
                 PeerCodec.write(bulk ? logLane() : controlLane(), groupId, message);
             }
         }
 
         /** Notes travel behind the log: a piece of a shard must not hold up votes and heartbeats (HAZARDS A3). */
-        void add(Note note) {
+        void add(ControlMessage note) {
             LinkRules rules = faults.messagesTo(peer.id());
             if (rules != null || !held.isEmpty()) {
                 BytesWriter own = new BytesWriter();
                 PeerCodec.write(own, note);
-                hold(rules, new Parcel(true, true, own.toBytes()));
+                hold(rules, new DelayedMessage(true, true, own.toBytes()));
             } else if (hasRoom(true)) {
                 PeerCodec.write(logLane(), note);
             }
         }
 
         /** Faults are rolled for what would have been sent; what they leave goes with the next flush, or later. */
-        private void hold(LinkRules rules, Parcel parcel) {
+        private void hold(LinkRules rules, DelayedMessage parcel) {
             if (rules == null) {
                 held.release(null, 0, this::put);
                 put(parcel);
@@ -341,7 +341,7 @@ public final class Peers implements Core.Links {
             }
         }
 
-        private void put(Parcel parcel) {
+        private void put(DelayedMessage parcel) {
             if (hasRoom(parcel.large())) {
                 (parcel.bulk() ? logLane() : controlLane()).raw(parcel.bytes(), 0, parcel.bytes().length);
             }
@@ -458,7 +458,7 @@ public final class Peers implements Core.Links {
                         @Override
                         protected void initChannel(Channel made) {
                             if (faults.enabled()) {
-                                made.pipeline().addLast(Gate.dialled(faults, peer.id()));
+                                made.pipeline().addLast(PartitionFilter.dialled(faults, peer.id()));
                             }
                             if (self.tls() != null) {
                                 made.pipeline()

@@ -29,14 +29,14 @@ import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
 import kvctl.node.auth.Access;
-import kvctl.node.auth.Refusals;
-import kvctl.node.auth.Self;
-import kvctl.node.control.Note;
-import kvctl.node.fault.FaultDoor;
+import kvctl.node.auth.NodeIdentity;
+import kvctl.node.auth.RejectionLogLimiter;
+import kvctl.node.control.ControlMessage;
+import kvctl.node.fault.FaultRequestHandler;
 import kvctl.node.fault.Faults;
-import kvctl.node.fault.Gate;
+import kvctl.node.fault.PartitionFilter;
+import kvctl.node.loop.InboundMessage;
 import kvctl.node.loop.Inbox;
-import kvctl.node.loop.Mail;
 import kvctl.node.loop.Metrics;
 import kvctl.node.loop.RealClock;
 import kvctl.node.topology.Topology;
@@ -73,17 +73,17 @@ public final class Server {
     public static final long ALL_ANSWER_BYTES = 24 << 20;
     public static final WriteBufferWaterMark CLIENT_MARKS = new WriteBufferWaterMark(256 << 10, 1 << 20);
 
-    private final Self self;
+    private final NodeIdentity self;
     private final Inbox inbox;
     private final Supplier<ShardMap> map;
     private final IntConsumer peerArrived;
     private final Consumer<Throwable> fatal;
     private final long patienceMs;
-    private final Set<Accepted> connections = ConcurrentHashMap.newKeySet();
-    private final Map<Integer, Accepted> peers = new ConcurrentHashMap<>();
+    private final Set<InboundConnection> connections = ConcurrentHashMap.newKeySet();
+    private final Map<Integer, InboundConnection> peers = new ConcurrentHashMap<>();
     private final ExecutorService handshakes;
-    private final Refusals refusals = new Refusals();
-    private final Strangers strangers = new Strangers();
+    private final RejectionLogLimiter refusals = new RejectionLogLimiter();
+    private final UnauthenticatedConnections strangers = new UnauthenticatedConnections();
     private final AtomicLong unfinished = new AtomicLong();
     private final AtomicLong queuedAnswers = new AtomicLong();
     private final List<Runnable> withAnswers = new ArrayList<>();
@@ -92,8 +92,8 @@ public final class Server {
     private volatile boolean stopping;
     private Faults faults = Faults.off();
     private IntConsumer peerSpoke = nodeId -> {};
-    private Machine machine;
-    private Doorway doorway;
+    private HostMetrics machine;
+    private Gateway doorway;
     private Consumer<ChannelPipeline> httpDoor;
     private Consumer<ChannelPipeline> respDoor;
     private Channel port;
@@ -106,7 +106,7 @@ public final class Server {
      * @param patienceMs how long a connection may take for its hello, or stand inside a frame
      */
     public Server(
-            Self self,
+            NodeIdentity self,
             Inbox inbox,
             Supplier<ShardMap> map,
             IntConsumer peerArrived,
@@ -135,18 +135,18 @@ public final class Server {
     }
 
     /** The machine answers the requests about it, if it is set before {@link #bind}; otherwise they go to the inbox. */
-    public Server on(Machine newMachine) {
+    public Server on(HostMetrics newMachine) {
         machine = newMachine;
         return this;
     }
 
     /** Null: there is none. */
-    Machine machine() {
+    HostMetrics machine() {
         return machine;
     }
 
     /** Before {@link #bind}: the way in for other protocols, and for each of them the method that adds its handlers. Without it the port speaks no others. */
-    public void leadingTo(Doorway newDoorway, Consumer<ChannelPipeline> http, Consumer<ChannelPipeline> resp) {
+    public void leadingTo(Gateway newDoorway, Consumer<ChannelPipeline> http, Consumer<ChannelPipeline> resp) {
         doorway = newDoorway;
         httpDoor = http;
         respDoor = resp;
@@ -173,13 +173,13 @@ public final class Server {
                     @Override
                     protected void initChannel(Channel accepted) {
                         if (faults.enabled()) {
-                            accepted.pipeline().addLast(Gate.accepted(faults));
+                            accepted.pipeline().addLast(PartitionFilter.accepted(faults));
                         }
                         strangers.arrived(accepted);
                         if (self.tls() != null) {
                             accepted.pipeline().addLast(new TlsOnly(self.tls(), handshakes, name(), Server.this::warn));
                         }
-                        accepted.pipeline().addLast(new FirstByte(Server.this, patienceMs));
+                        accepted.pipeline().addLast(new ProtocolDetector(Server.this, patienceMs));
                     }
                 })
                 .bind(node.host(), node.port())
@@ -214,8 +214,8 @@ public final class Server {
         connections.forEach(each -> byStallMs.put(each.stalledMs(nowMs), each.channel()));
         if (doorway != null) {
             doorway.guests()
-                    .forEach(each ->
-                            byStallMs.put(each.pipeline().get(Guest.class).stalledMs(nowMs), each));
+                    .forEach(each -> byStallMs.put(
+                            each.pipeline().get(GatewayConnection.class).stalledMs(nowMs), each));
         }
         if (byStallMs.higherKey(maxStallMs) != null) {
             Channel slowest = byStallMs.lastEntry().getValue();
@@ -226,7 +226,7 @@ public final class Server {
 
     /** The connection speaks kvctl's own protocol: adds its handlers at the end. */
     void speakFrames(ChannelPipeline pipeline) {
-        pipeline.addLast(new FrameDecoder(patienceMs), new FrameEncoder(), new Accepted(this));
+        pipeline.addLast(new FrameDecoder(patienceMs), new FrameEncoder(), new InboundConnection(this));
     }
 
     /** The same for HTTP. */
@@ -244,7 +244,7 @@ public final class Server {
             pipeline.close();
             return;
         }
-        pipeline.addLast(new Guest(doorway, silenceMs(), READING_FACTOR * patienceMs), new ChunkedWriter());
+        pipeline.addLast(new GatewayConnection(doorway, silenceMs(), READING_FACTOR * patienceMs), new ChunkedWriter());
         door.accept(pipeline);
     }
 
@@ -279,11 +279,11 @@ public final class Server {
     }
 
     /** Answers requests about faults. */
-    FaultDoor faultDoor() {
-        return new FaultDoor(name(), faults);
+    FaultRequestHandler faultDoor() {
+        return new FaultRequestHandler(name(), faults);
     }
 
-    void opened(Accepted connection) {
+    void opened(InboundConnection connection) {
         connections.add(connection);
     }
 
@@ -302,10 +302,10 @@ public final class Server {
             refusal = new HelloReply.Refused(HelloReply.Code.BUSY, name() + " has too many connections.");
         }
         if (refusal != null) {
-            warn(client ? refusal.message() : "node " + Self.shown(hello.name()) + ": " + refusal.message());
+            warn(client ? refusal.message() : "node " + NodeIdentity.shown(hello.name()) + ": " + refusal.message());
             if (self.isLost(hello, refusal)) {
-                Note lost = new Note.Lost(hello.nodeId(), hello.incarnation(), self.nodeId());
-                inbox.offer(List.of(new Mail(self.nodeId(), 0, null, lost, NOTE_BYTES)));
+                ControlMessage lost = new ControlMessage.Lost(hello.nodeId(), hello.incarnation(), self.nodeId());
+                inbox.offer(List.of(new InboundMessage(self.nodeId(), 0, null, lost, NOTE_BYTES)));
             }
         }
         return refusal;
@@ -319,7 +319,7 @@ public final class Server {
     }
 
     /** Connections that have not identified themselves yet. */
-    public Strangers strangers() {
+    public UnauthenticatedConnections strangers() {
         return strangers;
     }
 
@@ -333,8 +333,8 @@ public final class Server {
     }
 
     /** A peer has one connection to us: a new one replaces the old, which may be half dead. */
-    void peerArrived(int nodeId, Accepted connection) {
-        Accepted old = peers.put(nodeId, connection);
+    void peerArrived(int nodeId, InboundConnection connection) {
+        InboundConnection old = peers.put(nodeId, connection);
         if (old != null) {
             old.close();
         }
@@ -345,7 +345,7 @@ public final class Server {
         peerSpoke.accept(nodeId);
     }
 
-    void closed(Accepted connection, Hello hello) {
+    void closed(InboundConnection connection, Hello hello) {
         connections.remove(connection);
         if (hello != null && hello.role() == Hello.Role.PEER) {
             peers.remove(hello.nodeId(), connection);
@@ -361,7 +361,7 @@ public final class Server {
         if (!broken) {
             LOG.warn(
                     "connection of {} closed: {}",
-                    hello == null ? "a stranger" : Self.shown(hello.name()),
+                    hello == null ? "a stranger" : NodeIdentity.shown(hello.name()),
                     cause.toString());
         }
     }
@@ -414,7 +414,7 @@ public final class Server {
 
     /** Closes all connections; what was written before still goes out where the other side reads. */
     public void close() {
-        connections.forEach(Accepted::close);
+        connections.forEach(InboundConnection::close);
         if (doorway != null) {
             doorway.close();
         }

@@ -8,17 +8,17 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
-import kvctl.node.net.Doorway;
+import kvctl.node.net.Gateway;
+import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
 import kvctl.node.resp.command.RespWriter;
-import kvctl.node.resp.command.Verb;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 
 /** The cluster in the words of Redis Cluster. */
 final class ClusterCommands {
-    private final Doorway node;
+    private final Gateway node;
 
     /**
      * @param view with the leaders; of a group without a known one any node that can be reached and will find it
@@ -26,12 +26,12 @@ final class ClusterCommands {
      */
     private record Found(SlotMap view, Set<Integer> leaderless) {}
 
-    ClusterCommands(Doorway node) {
+    ClusterCommands(Gateway node) {
         this.node = node;
     }
 
-    CompletableFuture<Reply> run(Caller caller, byte[][] words) {
-        return switch (Verb.upper(words[1]) + "/" + words.length) {
+    CompletableFuture<Reply> run(RespSession caller, byte[][] words) {
+        return switch (RedisCommand.upper(words[1]) + "/" + words.length) {
             case "KEYSLOT/3" -> CompletableFuture.completedFuture(Reply.number(Shards.slot(words[2])));
             case "MYID/2" ->
                 CompletableFuture.completedFuture(Reply.text(id(node.node().id())));
@@ -49,22 +49,22 @@ final class ClusterCommands {
     }
 
     /** Whether each node answers for all. */
-    static boolean isProxy(Doorway node) {
+    static boolean isProxy(Gateway node) {
         return node.topology().service().redis() == Topology.RedisRoute.PROXY;
     }
 
     /** Returns true if this node leads the group, which may be null. */
-    static boolean leads(Doorway node, ShardMap.Group group) {
+    static boolean leads(Gateway node, ShardMap.Group group) {
         return group != null && group.leaderId() == node.node().id();
     }
 
     /** The leaders may be others than the client knows. */
-    static boolean isBehind(Doorway node, Caller caller) {
+    static boolean isBehind(Gateway node, RespSession caller) {
         return caller.knownChanges != node.changes();
     }
 
     /** Id of the node whose replica this one is, as far as is known here; 0: it is a master. */
-    static int master(Doorway node) {
+    static int master(Gateway node) {
         ShardMap map = node.map();
         Map<Integer, Integer> leaders = new TreeMap<>();
         SlotMap.groups(map)
@@ -75,7 +75,7 @@ final class ClusterCommands {
     }
 
     /** The view that clients are to go by. */
-    private CompletableFuture<Reply> view(Caller caller, Function<SlotMap, Reply> told) {
+    private CompletableFuture<Reply> view(RespSession caller, Function<SlotMap, Reply> told) {
         caller.hasAsked = true;
         caller.knownChanges = node.changes();
         return find().thenApply(found -> {

@@ -1,25 +1,25 @@
 package kvctl.node.resp;
 
 import kvctl.node.resp.command.Key;
-import kvctl.node.resp.command.Verb;
+import kvctl.node.resp.command.RedisCommand;
 
 /**
  * A parsed command with a valid number of arguments.
  *
  * @param words the name of the command, then its arguments
  */
-record Command(Verb verb, byte[][] words) {
+record Command(RedisCommand verb, byte[][] words) {
     /** Returns the first key of a command that has one. */
     Key key() {
         return new Key(words[1]);
     }
 
     boolean isSingleKeyRead() {
-        return verb.kind == Verb.Kind.READ && verb.lastKey == 1;
+        return verb.kind == RedisCommand.Kind.READ && verb.lastKey == 1;
     }
 
     /** Returns true for a {@code SET} without options. */
     boolean isPlainSet() {
-        return verb == Verb.SET && words.length == 3;
+        return verb == RedisCommand.SET && words.length == 3;
     }
 }

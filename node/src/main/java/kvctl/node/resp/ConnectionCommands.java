@@ -3,9 +3,9 @@ package kvctl.node.resp;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import kvctl.node.auth.Access;
-import kvctl.node.net.Doorway;
+import kvctl.node.net.Gateway;
+import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
-import kvctl.node.resp.command.Verb;
 
 /** Commands by which a client introduces itself. */
 final class ConnectionCommands {
@@ -20,15 +20,15 @@ final class ConnectionCommands {
 
     private static final Reply TOO_LONG = Reply.error("ERR a name has at most " + NAME_MAX_BYTES + " bytes");
 
-    private final Doorway node;
-    private final Caller caller;
+    private final Gateway node;
+    private final RespSession caller;
 
-    ConnectionCommands(Doorway node, Caller caller) {
+    ConnectionCommands(Gateway node, RespSession caller) {
         this.node = node;
         this.caller = caller;
     }
 
-    Reply run(Verb verb, byte[][] words) {
+    Reply run(RedisCommand verb, byte[][] words) {
         return switch (verb) {
             case PING ->
                 words.length > 2
@@ -42,7 +42,7 @@ final class ConnectionCommands {
                         : auth(words.length == 3 ? words[1] : null, words[words.length - 1]);
             case SELECT -> {
                 caller.wantsOtherDatabase = words[1].length != 1 || words[1][0] != '0';
-                yield caller.wantsOtherDatabase ? Caller.NO_DATABASE : Reply.OK;
+                yield caller.wantsOtherDatabase ? RespSession.NO_DATABASE : Reply.OK;
             }
             case CLIENT -> client(words);
             case RESET -> {
@@ -50,7 +50,7 @@ final class ConnectionCommands {
                 yield out -> out.simple("RESET");
             }
             case READONLY, READWRITE -> {
-                caller.readOnly = verb == Verb.READONLY;
+                caller.readOnly = verb == RedisCommand.READONLY;
                 yield Reply.OK;
             }
             case TIME -> ServerCommands.time();
@@ -88,7 +88,7 @@ final class ConnectionCommands {
         }
         String name = caller.name;
         for (int i = 2; i < words.length; i++) {
-            String option = Verb.upper(words[i]);
+            String option = RedisCommand.upper(words[i]);
             if (option.equals("AUTH") && i + 2 < words.length) {
                 Reply reply = auth(words[i + 1], words[i + 2]);
                 if (reply != Reply.OK) {
@@ -101,7 +101,7 @@ final class ConnectionCommands {
                 }
                 name = new String(words[i], UTF_8);
             } else {
-                return Reply.error("ERR Syntax error in HELLO option '" + RespDoor.shown(words[i]) + "'");
+                return Reply.error("ERR Syntax error in HELLO option '" + RespDispatcher.shown(words[i]) + "'");
             }
         }
         if (caller.role == Access.Role.NOBODY) {
@@ -133,7 +133,7 @@ final class ConnectionCommands {
     }
 
     private Reply client(byte[][] words) {
-        String what = Verb.upper(words[1]);
+        String what = RedisCommand.upper(words[1]);
         if (what.startsWith("SET") && words[words.length - 1].length > NAME_MAX_BYTES) {
             return TOO_LONG;
         }
@@ -163,7 +163,8 @@ final class ConnectionCommands {
                                         caller.libraryVersion));
             case "NO-EVICT/3", "NO-TOUCH/3" -> Reply.OK;
             case "TRACKING/4" -> // Nothing is tracked until CLIENT CACHING asks for it, which is refused.
-                Verb.upper(words[2]).equals("ON") && Verb.upper(words[3]).equals("OPTIN")
+                RedisCommand.upper(words[2]).equals("ON")
+                                && RedisCommand.upper(words[3]).equals("OPTIN")
                         ? Reply.OK
                         : unknownPart("client", words[1]);
             default -> unknownPart("client", words[1]);
@@ -171,11 +172,11 @@ final class ConnectionCommands {
     }
 
     private Reply setInfo(byte[] what, String value) {
-        switch (Verb.upper(what)) {
+        switch (RedisCommand.upper(what)) {
             case "LIB-NAME" -> caller.library = value;
             case "LIB-VER" -> caller.libraryVersion = value;
             default -> {
-                return Reply.error("ERR Unrecognized option '" + RespDoor.shown(what) + "'");
+                return Reply.error("ERR Unrecognized option '" + RespDispatcher.shown(what) + "'");
             }
         }
         return Reply.OK;
@@ -183,7 +184,7 @@ final class ConnectionCommands {
 
     /** Redis's own words for it. */
     static Reply unknownPart(String command, byte[] part) {
-        return Reply.error("ERR unknown subcommand or wrong number of arguments for '" + RespDoor.shown(part)
+        return Reply.error("ERR unknown subcommand or wrong number of arguments for '" + RespDispatcher.shown(part)
                 + "'. Try COMMAND DOCS " + command + ".");
     }
 }

@@ -6,9 +6,9 @@ import java.util.concurrent.CompletableFuture;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Reads;
-import kvctl.node.net.Doorway;
+import kvctl.node.net.Gateway;
+import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
-import kvctl.node.resp.command.Verb;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -24,23 +24,23 @@ final class Flush {
             "ERR the masters have changed, so it is unclear which keys are"
                     + " meant, and nothing was deleted: send CLUSTER SLOTS and then this command on one connection to each master");
 
-    private final Doorway node;
-    private final Caller caller;
+    private final Gateway node;
+    private final RespSession caller;
     private final BitSet shards;
 
     /** A delete was sent: the command has not just failed then (HAZARDS E10). */
     private boolean isBegun;
 
-    private Flush(Doorway node, Caller caller, BitSet shards) {
+    private Flush(Gateway node, RespSession caller, BitSet shards) {
         this.node = node;
         this.caller = caller;
         this.shards = shards;
     }
 
     /** @param visible the shards whose keys {@code KEYS} and {@code SCAN} return on this connection */
-    static CompletableFuture<Reply> run(Doorway node, Caller caller, BitSet visible, byte[][] words) {
+    static CompletableFuture<Reply> run(Gateway node, RespSession caller, BitSet visible, byte[][] words) {
         boolean isPlain = words.length == 1
-                || words.length == 2 && List.of("SYNC", "ASYNC").contains(Verb.upper(words[1]));
+                || words.length == 2 && List.of("SYNC", "ASYNC").contains(RedisCommand.upper(words[1]));
         if (!isPlain) {
             return CompletableFuture.completedFuture(Reply.error("ERR syntax error"));
         }
@@ -56,7 +56,7 @@ final class Flush {
      * Returns an error unless the connection sees exactly the shards that this node leads, which {@code DBSIZE} counts.
      * Otherwise the client may mean either set: one would delete keys of other masters, the other would leave keys behind.
      */
-    private static Reply checkScope(Doorway node, BitSet visible) {
+    private static Reply checkScope(Gateway node, BitSet visible) {
         if (ClusterCommands.master(node) != 0) {
             return Reply.error("READONLY You can't write against a read only replica.");
         }

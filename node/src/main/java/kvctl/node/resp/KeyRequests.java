@@ -12,24 +12,24 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Reads;
 import kvctl.client.Result;
-import kvctl.node.net.Doorway;
-import kvctl.node.resp.command.Drafting;
+import kvctl.node.net.Gateway;
+import kvctl.node.resp.command.KeyLockQueue;
+import kvctl.node.resp.command.OptimisticTxnRunner;
+import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
-import kvctl.node.resp.command.Turns;
-import kvctl.node.resp.command.Verb;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Txn;
 
 /**
- * Turns a command on keys into requests of the client inside the node. Most writes are a {@link Drafting}. The commands that take
+ * Turns a command on keys into requests of the client inside the node. Most writes are a {@link OptimisticTxnRunner}. The commands that take
  * keys of any shards treat each key separately.
  */
 final class KeyRequests {
-    private final Doorway node;
-    private final Caller caller;
+    private final Gateway node;
+    private final RespSession caller;
     private final long sinceMs;
-    private final Turns turns;
+    private final KeyLockQueue turns;
 
     /** Gives up when the command has to be answered, or nobody waits for it. */
     private KvClient client;
@@ -41,7 +41,7 @@ final class KeyRequests {
      * @param sinceMs when
      * @param turns of all commands of the node
      */
-    KeyRequests(Doorway node, Caller caller, long sinceMs, Turns turns) {
+    KeyRequests(Gateway node, RespSession caller, long sinceMs, KeyLockQueue turns) {
         this.node = node;
         this.caller = caller;
         this.sinceMs = sinceMs;
@@ -50,7 +50,7 @@ final class KeyRequests {
     }
 
     /** @param here a read may be answered with what a replica here has */
-    CompletableFuture<Reply> run(Verb verb, byte[][] words, boolean here) {
+    CompletableFuture<Reply> run(RedisCommand verb, byte[][] words, boolean here) {
         byte[] key = words[1];
         Function<byte[], CompletableFuture<Result>> get = here ? this::getHere : this::get;
         return switch (verb) {
@@ -65,8 +65,8 @@ final class KeyRequests {
                         deleted -> Reply.number(deleted));
             case MSET -> setAll(words);
             default ->
-                verb.kind == Verb.Kind.READ && verb.lastKey == 1
-                        ? get.apply(key).thenApply(found -> Drafting.read(verb, words, found))
+                verb.kind == RedisCommand.Kind.READ && verb.lastKey == 1
+                        ? get.apply(key).thenApply(found -> OptimisticTxnRunner.read(verb, words, found))
                         : drafted(verb, words);
         };
     }
@@ -101,11 +101,11 @@ final class KeyRequests {
     }
 
     /** @param givenBytes of the words that the client sent for it */
-    Drafting drafting(long givenBytes) {
-        return new Drafting(node, turns, client, sinceMs, givenBytes);
+    OptimisticTxnRunner drafting(long givenBytes) {
+        return new OptimisticTxnRunner(node, turns, client, sinceMs, givenBytes);
     }
 
-    private CompletableFuture<Reply> drafted(Verb verb, byte[][] words) {
+    private CompletableFuture<Reply> drafted(RedisCommand verb, byte[][] words) {
         return tracked(words[1], drafting(RespReader.bytes(words)).run(draft -> draft.answer(verb, words)));
     }
 
@@ -134,7 +134,7 @@ final class KeyRequests {
     private CompletableFuture<Void> each(
             int from, int count, IntFunction<CompletableFuture<?>> ask, BooleanSupplier over) {
         client = from == 0 ? client : node.client(caller.channel);
-        int to = Math.min(count, from + Drafting.AT_A_TIME);
+        int to = Math.min(count, from + OptimisticTxnRunner.AT_A_TIME);
         return CompletableFuture.allOf(IntStream.range(from, to).mapToObj(ask).toArray(CompletableFuture<?>[]::new))
                 .thenCompose(done -> to == count || over.getAsBoolean()
                         ? CompletableFuture.completedFuture(done)
@@ -185,8 +185,8 @@ final class KeyRequests {
             int more = RespReader.OVERHEAD_BYTES + one.valueBytes();
             bytes += more;
             node.kept(more);
-            if (bytes > Drafting.VALUES_MAX_BYTES || !node.mayHold(bytes)) {
-                problem = bytes > Drafting.VALUES_MAX_BYTES ? Reply.TOO_MUCH : Reply.FULL;
+            if (bytes > OptimisticTxnRunner.VALUES_MAX_BYTES || !node.mayHold(bytes)) {
+                problem = bytes > OptimisticTxnRunner.VALUES_MAX_BYTES ? Reply.TOO_MUCH : Reply.FULL;
                 found = null;
                 release();
             }
@@ -200,13 +200,13 @@ final class KeyRequests {
 
     /** Sets all keys at once if one transaction can hold them, and the cluster takes transactions. */
     private CompletableFuture<Reply> setAll(byte[][] words) {
-        List<byte[]> keys = Verb.MSET.keys(words);
+        List<byte[]> keys = RedisCommand.MSET.keys(words);
         if (keys.size() > Limits.TXN_STEPS_MAX
                 || RespReader.bytes(words) > Limits.ENTRY_MAX_BYTES
                 || Txn.apart(keys, node.map().shardGroups().length) != null) {
             return setEach(words);
         }
-        return drafted(Verb.MSET, words)
+        return drafted(RedisCommand.MSET, words)
                 .exceptionallyCompose(thrown -> KvClient.failure(thrown).code() == KvException.Code.CONFLICT
                         ? setEach(words)
                         : CompletableFuture.failedFuture(thrown));

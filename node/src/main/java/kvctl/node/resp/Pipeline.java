@@ -21,15 +21,15 @@ import kvctl.client.KvClient;
 import kvctl.node.auth.Access;
 import kvctl.node.loop.RealClock;
 import kvctl.node.net.ChunkedContent;
-import kvctl.node.net.Doorway;
+import kvctl.node.net.Gateway;
+import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
 import kvctl.node.resp.command.RespWriter;
-import kvctl.node.resp.command.Verb;
 
 /**
  * Executes the commands of one connection so that they take effect in the order sent (HAZARDS E13). A command starts when the
  * previous one is answered, because groups have independent logs and the client inside the node may retry any request. Only
- * the commands of one {@linkplain RespDoor#runBatch batch} overlap. Input is read at most one batch ahead (HAZARDS A1).
+ * the commands of one {@linkplain RespDispatcher#runBatch batch} overlap. Input is read at most one batch ahead (HAZARDS A1).
  */
 final class Pipeline extends ChannelInboundHandlerAdapter {
     private static final int FIRST_BATCH_LIMIT = 4;
@@ -41,15 +41,15 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
     private static final int WRITE_BYTES = 256 << 10;
     private static final long MAX_FLUSH_DELAY_MS = 10;
 
-    private final Doorway node;
-    private final RespDoor door;
+    private final Gateway node;
+    private final RespDispatcher door;
     private final RespReader reader = new RespReader();
 
     /** The commands that are parsed and not started. */
     private final ArrayDeque<Step> waiting = new ArrayDeque<>();
 
     private ChannelHandlerContext ctx;
-    private Caller caller;
+    private RespSession caller;
     private Transaction transaction;
     private ByteBuf in;
     private ByteBuf out;
@@ -99,8 +99,8 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
      * @param arrivalMs when it was received
      */
     private record Step(Command command, Reply reply, Transaction transaction, int claimed, long arrivalMs) {
-        Verb.Kind kind() {
-            return command.verb() == Verb.EXEC ? Verb.Kind.WRITE : command.verb().kind;
+        RedisCommand.Kind kind() {
+            return command.verb() == RedisCommand.EXEC ? RedisCommand.Kind.WRITE : command.verb().kind;
         }
 
         boolean isBatchable() {
@@ -108,7 +108,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         }
     }
 
-    Pipeline(Doorway node, RespDoor door) {
+    Pipeline(Gateway node, RespDispatcher door) {
         this.node = node;
         this.door = door;
     }
@@ -116,7 +116,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
     @Override
     public void handlerAdded(ChannelHandlerContext added) {
         ctx = added;
-        caller = new Caller(ctx.channel(), node.access().roleOf(""), node.changes());
+        caller = new RespSession(ctx.channel(), node.access().roleOf(""), node.changes());
         transaction = new Transaction(node, ctx::close);
         if (node.isFull()) {
             end(Reply.error("ERR max number of clients reached"));
@@ -238,7 +238,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         }
         Supplier<CompletableFuture<Reply>> run =
                 () -> door.run(caller, step.command().verb(), step.command().words(), step.transaction(), sinceMs);
-        boolean usesKeys = step.kind() == Verb.Kind.READ || step.kind() == Verb.Kind.WRITE;
+        boolean usesKeys = step.kind() == RedisCommand.Kind.READ || step.kind() == RedisCommand.Kind.WRITE;
         if (!usesKeys || caller.unknownWrites.isEmpty()) {
             return run.get();
         }
@@ -253,7 +253,8 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
      * holds for a read after a timeout, or the reads of a pipeline would time out one after the other.
      */
     private long sinceMs(Step step) {
-        boolean countsFromArrival = step.kind() == Verb.Kind.WRITE || step.kind() == Verb.Kind.READ && timedOut;
+        boolean countsFromArrival =
+                step.kind() == RedisCommand.Kind.WRITE || step.kind() == RedisCommand.Kind.READ && timedOut;
         return countsFromArrival ? Math.max(step.arrivalMs(), doneMs) : RealClock.nowMs();
     }
 
@@ -285,7 +286,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         if (reply.bytes() > ReadBatch.MAX_VALUE_BYTES) {
             batchLimit = 1;
         }
-        if (step.command() != null && step.command().verb() == Verb.QUIT) {
+        if (step.command() != null && step.command().verb() == RedisCommand.QUIT) {
             end(reply);
         } else if (!ending) {
             write(reply);
@@ -298,7 +299,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
             while (in != null) {
                 byte[][] words = reader.read(in);
                 if (words != null) {
-                    return step(Verb.of(words[0]), words);
+                    return step(RedisCommand.of(words[0]), words);
                 }
                 if (reader.missing() == 0 || !claim(reader.missing())) {
                     return null;
@@ -306,12 +307,12 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
             }
         } catch (RespException e) {
             Reply error = Reply.error("ERR Protocol error: " + e.getMessage());
-            return whole(new Step(new Command(Verb.QUIT, new byte[0][]), error, null, claimed, readMs));
+            return whole(new Step(new Command(RedisCommand.QUIT, new byte[0][]), error, null, claimed, readMs));
         }
         return null;
     }
 
-    private Step step(Verb verb, byte[][] words) {
+    private Step step(RedisCommand verb, byte[][] words) {
         door.count();
         Transaction current = transaction;
         Reply reply = refusal(verb, words);
@@ -325,7 +326,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
             transaction = new Transaction(node, ctx::close);
         }
         Command command = reply == null ? new Command(verb, words) : null;
-        Transaction own = reply == null && (verb == Verb.EXEC || verb == Verb.WATCH) ? current : null;
+        Transaction own = reply == null && (verb == RedisCommand.EXEC || verb == RedisCommand.WATCH) ? current : null;
         return whole(new Step(command, reply, own, claimed, readMs - waitedMs));
     }
 
@@ -383,9 +384,9 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
     }
 
     /** Null: the command can be run. */
-    private Reply refusal(Verb verb, byte[][] words) {
+    private Reply refusal(RedisCommand verb, byte[][] words) {
         if (verb == null) {
-            return Reply.error(RespDoor.unknown(words));
+            return Reply.error(RespDispatcher.unknown(words));
         } else if (reader.problem() != null) {
             return Reply.error(reader.problem());
         }
@@ -453,8 +454,8 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
 
     @Override
     public void userEventTriggered(ChannelHandlerContext same, Object event) {
-        if (event instanceof ChannelInputShutdownEvent || event == Doorway.CLOSING) {
-            dismissed |= event == Doorway.CLOSING;
+        if (event instanceof ChannelInputShutdownEvent || event == Gateway.CLOSING) {
+            dismissed |= event == Gateway.CLOSING;
             halfClosed = true;
             pump();
             return;

@@ -15,8 +15,8 @@ import java.util.function.IntConsumer;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Result;
-import kvctl.node.resp.command.Drafting;
 import kvctl.node.resp.command.Key;
+import kvctl.node.resp.command.OptimisticTxnRunner;
 import kvctl.node.resp.command.Reply;
 import kvctl.protocol.Response;
 
@@ -157,7 +157,7 @@ final class ReadBatch {
             if (failures.containsKey(key)) {
                 replies.add(Reply.of(failures.get(key)));
             } else if (replies.size() < ordered || isUnchanged(key)) {
-                replies.add(Drafting.read(command.verb(), command.words(), results.get(key)));
+                replies.add(OptimisticTxnRunner.read(command.verb(), command.words(), results.get(key)));
             } else {
                 break;
             }

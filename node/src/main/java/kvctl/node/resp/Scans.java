@@ -14,9 +14,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import kvctl.client.KvClient;
 import kvctl.node.loop.RealClock;
-import kvctl.node.net.Doorway;
+import kvctl.node.net.Gateway;
+import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
-import kvctl.node.resp.command.Verb;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -49,7 +49,7 @@ final class Scans {
 
     private static final byte[] BEGINNING = {};
 
-    private final Doorway node;
+    private final Gateway node;
     private final Map<Long, Place> places = new LinkedHashMap<>(64, 0.75f, true) {
         private static final long serialVersionUID = 1;
 
@@ -70,7 +70,7 @@ final class Scans {
 
     /** One call. */
     private static final class Search {
-        final Caller caller;
+        final RespSession caller;
         final long sinceMs = RealClock.nowMs();
         Glob pattern = new Glob(new byte[] {'*'});
         int count = USUAL_COUNT;
@@ -83,22 +83,22 @@ final class Scans {
         int foundBytes;
         final List<Reply> found = new ArrayList<>();
 
-        Search(Caller caller) {
+        Search(RespSession caller) {
             this.caller = caller;
         }
     }
 
-    Scans(Doorway node) {
+    Scans(Gateway node) {
         this.node = node;
     }
 
-    CompletableFuture<Reply> run(Caller caller, byte[][] words) {
+    CompletableFuture<Reply> run(RespSession caller, byte[][] words) {
         Search search = new Search(caller);
         long cursor;
         try {
             cursor = Long.parseUnsignedLong(new String(words[1], ISO_8859_1));
             for (int i = 2; i < words.length; i += 2) {
-                if (i + 1 == words.length || !option(search, Verb.upper(words[i]), words[i + 1])) {
+                if (i + 1 == words.length || !option(search, RedisCommand.upper(words[i]), words[i + 1])) {
                     return failed("ERR syntax error");
                 }
             }
@@ -115,7 +115,7 @@ final class Scans {
         return search.strings ? find(search, place) : CompletableFuture.completedFuture(page(0, List.of()));
     }
 
-    CompletableFuture<Reply> keys(Caller caller, byte[] pattern) {
+    CompletableFuture<Reply> keys(RespSession caller, byte[] pattern) {
         Search search = new Search(caller);
         search.pattern = new Glob(pattern);
         search.count = Integer.MAX_VALUE;
@@ -126,7 +126,7 @@ final class Scans {
     }
 
     /** {@code RANDOMKEY}. Keys can only be read in order, so it chooses among the first ones of a shard. */
-    CompletableFuture<Reply> any(Caller caller) {
+    CompletableFuture<Reply> any(RespSession caller) {
         List<Integer> shards = new ArrayList<>(here(caller).stream().boxed().toList());
         Collections.shuffle(shards);
         return any(node.client(caller.channel), shards.iterator());
@@ -154,7 +154,7 @@ final class Scans {
         switch (name) {
             case "MATCH" -> search.pattern = new Glob(value);
             case "COUNT" -> search.count = Integer.parseInt(new String(value, ISO_8859_1));
-            case "TYPE" -> search.strings = Verb.upper(value).equals("STRING");
+            case "TYPE" -> search.strings = RedisCommand.upper(value).equals("STRING");
             default -> {
                 return false;
             }
@@ -205,7 +205,7 @@ final class Scans {
      * may ask any of them only, so it is told everything; and one that connects now may know those of a time before, so it is
      * told what this node has led since it started, too.
      */
-    BitSet here(Caller caller) {
+    BitSet here(RespSession caller) {
         ShardMap map = node.map();
         boolean all = ClusterCommands.isProxy(node) || ClusterCommands.isBehind(node, caller);
         int nodeId = node.node().id();

@@ -13,10 +13,10 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
-import kvctl.node.net.Doorway;
+import kvctl.node.net.Gateway;
+import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
 import kvctl.node.resp.command.RespWriter;
-import kvctl.node.resp.command.Verb;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
@@ -31,12 +31,12 @@ final class ServerCommands {
 
     private static final int PATTERNS_MAX = 64;
 
-    private final Doorway node;
+    private final Gateway node;
 
     /** The commands that Redis clients have sent to this node, whichever node carried them out. */
     long commands;
 
-    ServerCommands(Doorway node) {
+    ServerCommands(Gateway node) {
         this.node = node;
     }
 
@@ -96,7 +96,8 @@ final class ServerCommands {
     }
 
     CompletableFuture<Reply> info(byte[][] words) {
-        List<String> wanted = Arrays.stream(words).skip(1).map(Verb::upper).toList();
+        List<String> wanted =
+                Arrays.stream(words).skip(1).map(RedisCommand::upper).toList();
         boolean all = wanted.isEmpty() || wanted.stream().anyMatch(List.of("ALL", "DEFAULT", "EVERYTHING")::contains);
         CompletableFuture<Long> keys =
                 all || wanted.contains("KEYSPACE") ? keys() : CompletableFuture.completedFuture(0L);
@@ -137,7 +138,8 @@ final class ServerCommands {
                         "aof_enabled:" + (node.topology().isInMemory() ? 0 : 1),
                         "aof_rewrite_in_progress:0"));
         sections.put(
-                "Stats", lines("total_connections_received:" + Caller.count(), "total_commands_processed:" + commands));
+                "Stats",
+                lines("total_connections_received:" + RespSession.count(), "total_commands_processed:" + commands));
         sections.put("Replication", replication(status));
         // Some clients of Redis Cluster look at it before they ask CLUSTER, which every node answers.
         sections.put("Cluster", lines("cluster_enabled:1"));
@@ -171,7 +173,7 @@ final class ServerCommands {
 
     /** Tools look at a few settings before they begin. */
     Reply config(byte[][] words) {
-        if (!Verb.upper(words[1]).equals("GET") || words.length < 3) {
+        if (!RedisCommand.upper(words[1]).equals("GET") || words.length < 3) {
             return Reply.error("ERR only CONFIG GET is supported: the settings of a node are in its topology");
         }
         List<Glob> wanted = Arrays.stream(words)
@@ -194,17 +196,18 @@ final class ServerCommands {
     }
 
     Reply command(byte[][] words) {
-        String what = words.length == 1 ? "" : Verb.upper(words[1]);
-        List<Verb> named =
-                words.length > 2 ? Arrays.stream(words).skip(2).map(Verb::of).toList() : List.of(Verb.values());
-        List<Verb> known = named.stream().filter(Objects::nonNull).toList();
+        String what = words.length == 1 ? "" : RedisCommand.upper(words[1]);
+        List<RedisCommand> named = words.length > 2
+                ? Arrays.stream(words).skip(2).map(RedisCommand::of).toList()
+                : List.of(RedisCommand.values());
+        List<RedisCommand> known = named.stream().filter(Objects::nonNull).toList();
         return switch (what) {
             case "", "INFO" ->
                 out -> {
                     out.array(named.size());
                     named.forEach(verb -> describe(out, verb));
                 };
-            case "COUNT" -> Reply.number(Verb.values().length);
+            case "COUNT" -> Reply.number(RedisCommand.values().length);
             case "LIST" ->
                 new Reply.All(
                         known.stream().map(verb -> Reply.text(verb.lower())).toList());
@@ -218,7 +221,7 @@ final class ServerCommands {
     }
 
     /** Name, arity, flags, first key, last key, step; then parts that clients do not use: categories, tips, keys, parts. */
-    private static void describe(RespWriter out, Verb verb) {
+    private static void describe(RespWriter out, RedisCommand verb) {
         if (verb == null) {
             out.nil();
             return;
@@ -242,7 +245,7 @@ final class ServerCommands {
         }
     }
 
-    private static void document(RespWriter out, Verb verb) {
+    private static void document(RespWriter out, RedisCommand verb) {
         out.text(verb.lower());
         out.map(4);
         out.text("summary");

@@ -9,19 +9,19 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.function.BiFunction;
-import kvctl.node.net.Doorway;
-import kvctl.node.resp.command.Draft;
-import kvctl.node.resp.command.Drafting;
+import kvctl.node.net.Gateway;
 import kvctl.node.resp.command.Key;
+import kvctl.node.resp.command.OptimisticTxn;
+import kvctl.node.resp.command.OptimisticTxnRunner;
+import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
 import kvctl.node.resp.command.RespWriter;
-import kvctl.node.resp.command.Verb;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Txn;
 
 /**
  * The keys that a connection watches and the commands that it queues after {@code MULTI}. They are collected in the order in which
- * they are read, and {@code EXEC} runs them on one {@link Draft}. A transaction that is {@linkplain #isOver over} belongs to its
+ * they are read, and {@code EXEC} runs them on one {@link OptimisticTxn}. A transaction that is {@linkplain #isOver over} belongs to its
  * last command, and the connection starts a new one.
  */
 final class Transaction {
@@ -29,14 +29,19 @@ final class Transaction {
     private static final int COMMANDS_MAX = 10_000;
 
     /** Commands without keys that may be queued. The door answers them after the writes. */
-    private static final Set<Verb> TALK =
-            EnumSet.of(Verb.PING, Verb.ECHO, Verb.TIME, Verb.CLIENT, Verb.UNWATCH, Verb.PUBLISH);
+    private static final Set<RedisCommand> TALK = EnumSet.of(
+            RedisCommand.PING,
+            RedisCommand.ECHO,
+            RedisCommand.TIME,
+            RedisCommand.CLIENT,
+            RedisCommand.UNWATCH,
+            RedisCommand.PUBLISH);
 
     private static final Reply QUEUED = Reply.simple("QUEUED");
     private static final Reply CHANGED = RespWriter::nilArray;
     private static final String AFTER_ERRORS = "EXECABORT Transaction discarded because of previous errors.";
 
-    private final Doorway node;
+    private final Gateway node;
     private final Runnable late;
     private final List<Queued> commands = new ArrayList<>();
 
@@ -54,16 +59,16 @@ final class Transaction {
     private int room;
     private Future<?> deadline;
 
-    private record Queued(Verb verb, byte[][] words) {}
+    private record Queued(RedisCommand verb, byte[][] words) {}
 
     /** @param late ends a connection that holds room for too long */
-    Transaction(Doorway node, Runnable late) {
+    Transaction(Gateway node, Runnable late) {
         this.node = node;
         this.late = late;
     }
 
     /** Takes the next command, and returns its reply. Null: the command is to be run. */
-    Reply take(Verb verb, byte[][] words) {
+    Reply take(RedisCommand verb, byte[][] words) {
         return switch (verb) {
             case MULTI -> {
                 Reply reply = begun ? Reply.error("ERR MULTI calls can not be nested") : Reply.OK;
@@ -80,13 +85,13 @@ final class Transaction {
     }
 
     /** Takes note of a command that could not even be read. */
-    void refused(Verb verb) {
-        if (abort == null && (begun || verb == Verb.WATCH)) {
+    void refused(RedisCommand verb) {
+        if (abort == null && (begun || verb == RedisCommand.WATCH)) {
             abort = AFTER_ERRORS;
         }
     }
 
-    private static Reply without(Verb verb) {
+    private static Reply without(RedisCommand verb) {
         return Reply.error("ERR " + verb + " without MULTI");
     }
 
@@ -109,7 +114,7 @@ final class Transaction {
     }
 
     private Reply watch(byte[][] words) {
-        List<byte[]> more = Verb.WATCH.keys(words).stream()
+        List<byte[]> more = RedisCommand.WATCH.keys(words).stream()
                 .filter(key -> !watched.containsKey(new Key(key)))
                 .toList();
         if (watched.size() + more.size() > Limits.TXN_STEPS_MAX) {
@@ -123,8 +128,8 @@ final class Transaction {
         return refusal;
     }
 
-    private Reply queue(Verb verb, byte[][] words) {
-        if (!Draft.runs(verb) && !TALK.contains(verb)) {
+    private Reply queue(RedisCommand verb, byte[][] words) {
+        if (!OptimisticTxn.runs(verb) && !TALK.contains(verb)) {
             return fail("ERR", verb + " can't be part of a transaction here: send it before MULTI or after EXEC");
         }
         if (abort != null) {
@@ -136,7 +141,7 @@ final class Transaction {
         Reply refusal = hold(RespReader.bytes(words));
         if (refusal == null) {
             commands.add(new Queued(verb, words));
-            refusal = add(verb == Verb.PUBLISH ? List.of(words[1]) : verb.keys(words));
+            refusal = add(verb == RedisCommand.PUBLISH ? List.of(words[1]) : verb.keys(words));
         }
         return refusal == null ? QUEUED : refusal;
     }
@@ -192,7 +197,7 @@ final class Transaction {
     }
 
     /** @param talk answers a command without keys */
-    CompletableFuture<Reply> exec(Drafting drafting, BiFunction<Verb, byte[][], Reply> talk) {
+    CompletableFuture<Reply> exec(OptimisticTxnRunner drafting, BiFunction<RedisCommand, byte[][], Reply> talk) {
         Reply[] replies = new Reply[commands.size()];
         return drafting.run(draft -> draft(draft, replies)).thenApply(outcome -> {
             if (outcome != Reply.OK) {
@@ -200,31 +205,31 @@ final class Transaction {
             }
             for (int i = 0; i < replies.length; i++) {
                 Queued command = commands.get(i);
-                replies[i] = Draft.runs(command.verb) ? replies[i] : talk.apply(command.verb, command.words);
+                replies[i] = OptimisticTxn.runs(command.verb) ? replies[i] : talk.apply(command.verb, command.words);
             }
             return new Reply.All(List.of(replies));
         });
     }
 
     /** Fills in the replies and returns OK, unless a watched key has changed. */
-    private Reply draft(Draft draft, Reply[] replies) {
+    private Reply draft(OptimisticTxn draft, Reply[] replies) {
         if (watched.containsValue(null) || !draft.hasVersions(watched)) {
             return CHANGED;
         }
         long repliedBytes = 0;
         for (int i = 0; i < replies.length && !draft.isRefused(); i++) {
             Queued command = commands.get(i);
-            if (command.verb == Verb.PUBLISH) {
+            if (command.verb == RedisCommand.PUBLISH) {
                 draft.publish(command.words[1], command.words[2]);
             }
             try {
-                replies[i] = Draft.runs(command.verb) ? draft.answer(command.verb, command.words) : Reply.NIL;
-            } catch (Draft.Stop lacksKey) {
+                replies[i] = OptimisticTxn.runs(command.verb) ? draft.answer(command.verb, command.words) : Reply.NIL;
+            } catch (OptimisticTxn.Stop lacksKey) {
                 replies[i] = Reply.NIL; // The attempt goes on, so that the keys of all commands are fetched together.
             }
             repliedBytes += replies[i].bytes();
         }
-        if (repliedBytes > Drafting.VALUES_MAX_BYTES) {
+        if (repliedBytes > OptimisticTxnRunner.VALUES_MAX_BYTES) {
             throw draft.refuse("ERR the replies of a transaction can have 8 MiB at most: nothing was written");
         }
         return Reply.OK;

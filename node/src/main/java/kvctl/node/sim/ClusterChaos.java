@@ -9,7 +9,7 @@ import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import kvctl.check.TxnHistory;
-import kvctl.node.control.Room;
+import kvctl.node.control.DiskWatermarks;
 import kvctl.node.core.ReplicaClock;
 import kvctl.node.sim.Coverage.Operation;
 import kvctl.protocol.Change;
@@ -42,7 +42,7 @@ final class ClusterChaos implements Chaos.Target {
     private final KvCluster cluster;
     private final Simulation simulation;
     private final ShardSwarm swarm;
-    private final Underway underway;
+    private final CoverageTracker underway;
     private final Chaos chaos;
     private final RandomGenerator random;
     private final List<KvCluster.Client> administrators = new ArrayList<>();
@@ -359,7 +359,7 @@ final class ClusterChaos implements Chaos.Target {
         String text = "disk of %s %s full".formatted(name(nodeId), full ? "is" : "is nearly");
         return Fault.of(Fault.Kind.FULL_DISK, text, each -> each.nextLong(FULL_MAX_US), on -> {
             MemoryDisk disk = of(on).server(nodeId).disk();
-            disk.room(full ? 0 : Room.LITTLE_DISK_BYTES - 1);
+            disk.room(full ? 0 : DiskWatermarks.LITTLE_DISK_BYTES - 1);
             return () -> disk.room(Long.MAX_VALUE);
         });
     }

@@ -53,7 +53,7 @@ final class ClusterChecks {
 
     private final int shardCount;
     private final boolean hashing;
-    private final Underway underway;
+    private final CoverageTracker underway;
     private final TreeMap<Integer, GroupView> groups = new TreeMap<>();
     private final TreeMap<Integer, NodeView> nodes = new TreeMap<>();
     private final Map<String, Integer> servedUnder = new HashMap<>();
@@ -67,7 +67,7 @@ final class ClusterChecks {
      * @param hashing compares the replicas' whole states, which costs time where they are large
      * @param underway is told where shards are on their way
      */
-    ClusterChecks(ShardMap first, boolean hashing, Underway underway) {
+    ClusterChecks(ShardMap first, boolean hashing, CoverageTracker underway) {
         this.underway = underway;
         this.shardCount = first.shardGroups().length;
         this.newest = first;
@@ -133,7 +133,7 @@ final class ClusterChecks {
 
     private boolean checkMap(SimServer server, NodeView view) {
         ShardMap map = server.core().map();
-        Breach.unless(
+        RuleViolation.unless(
                 map.number() >= view.number && map.revision() >= view.revision,
                 Rule.CONFIGURATIONS_IN_ORDER,
                 "n%d goes back from configuration %d, revision %d to %d, %d",
@@ -153,7 +153,7 @@ final class ClusterChecks {
         if (map.revision() <= newest.revision()) {
             return false;
         }
-        Breach.unless(
+        RuleViolation.unless(
                 map.number() >= newest.number(),
                 Rule.CONFIGURATIONS_IN_ORDER,
                 "configuration %d comes after %d",
@@ -197,7 +197,7 @@ final class ClusterChecks {
             if (owner == ShardMap.NO_GROUP || group(owner).appliedIndex < 0) {
                 continue;
             }
-            Breach.unless(
+            RuleViolation.unless(
                     group(owner).serves(shard),
                     Rule.ONE_CHANGE_AT_A_TIME,
                     "configuration %d begins, and shard %d is %s in its owner, group %d",
@@ -215,7 +215,7 @@ final class ClusterChecks {
         }
         long hash = machine.stateHash();
         Long other = known.putIfAbsent(applied, hash);
-        Breach.unless(
+        RuleViolation.unless(
                 other == null || other == hash,
                 Rule.EQUAL_REPLICAS,
                 "n%d has another state of group %d at index %d than a replica before it",
@@ -267,7 +267,7 @@ final class ClusterChecks {
     private void checkOwner(int groupId, GroupView view, int shard, ShardState now) {
         if (now.status() == ShardState.Status.SERVING) {
             Integer other = servedUnder.putIfAbsent(shard + "/" + now.number(), groupId);
-            Breach.unless(
+            RuleViolation.unless(
                     other == null || other == groupId,
                     Rule.ONE_OWNER,
                     "groups %d and %d both served shard %d under configuration %d",
@@ -279,7 +279,7 @@ final class ClusterChecks {
         if (!view.serves(shard)) {
             return;
         }
-        groups.forEach((otherId, other) -> Breach.unless(
+        groups.forEach((otherId, other) -> RuleViolation.unless(
                 otherId == groupId || !other.serves(shard),
                 Rule.ONE_OWNER,
                 "groups %d (index %d) and %d (index %d) serve shard %d: %s, %s",

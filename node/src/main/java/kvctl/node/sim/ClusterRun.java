@@ -120,12 +120,12 @@ public final class ClusterRun {
         if (rows > 0) {
             cluster.recordTrace();
         }
-        Breach breach = null;
+        RuleViolation breach = null;
         try {
             begin();
             cluster.runFor(swarm.chaosMs());
             converge();
-        } catch (Breach broken) {
+        } catch (RuleViolation broken) {
             breach = broken;
         }
         return new Outcome(

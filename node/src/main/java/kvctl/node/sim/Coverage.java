@@ -58,7 +58,7 @@ public final class Coverage {
     private final long[][] seeds = new long[Operation.values().length][Fault.Kind.values().length];
     private long runs;
 
-    void add(Underway run) {
+    void add(CoverageTracker run) {
         runs++;
         for (Operation operation : Operation.values()) {
             for (Fault.Kind fault : FAULTS) {

@@ -2,8 +2,8 @@ package kvctl.node.sim;
 
 import java.util.List;
 import java.util.random.RandomGenerator;
-import kvctl.node.control.Note;
-import kvctl.node.loop.Mail;
+import kvctl.node.control.ControlMessage;
+import kvctl.node.loop.InboundMessage;
 import kvctl.node.net.PeerCodec;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
@@ -30,18 +30,18 @@ record Envelope(int groupId, byte[] bytes, Object what) implements SimNetwork.Pa
         return new Envelope(groupId, out.toBytes(), message);
     }
 
-    static Envelope of(Note note) {
+    static Envelope of(ControlMessage note) {
         BytesWriter out = new BytesWriter();
         PeerCodec.write(out, note);
         return new Envelope(-1, out.toBytes(), note);
     }
 
-    Mail open(int from) {
+    InboundMessage open(int from) {
         try {
-            List<Mail> mails = PeerCodec.readAll(new BytesReader(bytes), from);
+            List<InboundMessage> mails = PeerCodec.readAll(new BytesReader(bytes), from);
             return mails.get(0);
         } catch (ProtocolException e) {
-            throw new Breach(Rule.NODE_INVARIANT, "a node does not understand another one: " + what, e);
+            throw new RuleViolation(Rule.NODE_INVARIANT, "a node does not understand another one: " + what, e);
         }
     }
 
@@ -62,7 +62,8 @@ record Envelope(int groupId, byte[] bytes, Object what) implements SimNetwork.Pa
         byte[] frame = out.toBytes();
         int bit = dice.nextInt(frame.length * Byte.SIZE);
         frame[bit / Byte.SIZE] ^= (byte) (1 << bit % Byte.SIZE);
-        Breach.unless(!isRead(frame), Rule.NODE_INVARIANT, "nobody notices that bit %d of %s was flipped", bit, what);
+        RuleViolation.unless(
+                !isRead(frame), Rule.NODE_INVARIANT, "nobody notices that bit %d of %s was flipped", bit, what);
     }
 
     /** A frame that has become longer than what is there waits for the rest until its time is over. */

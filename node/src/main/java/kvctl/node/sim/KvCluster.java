@@ -17,7 +17,7 @@ import kvctl.client.KvException;
 import kvctl.node.core.Core;
 import kvctl.node.kv.KvMachine;
 import kvctl.node.kv.ShardState;
-import kvctl.node.migration.Pace;
+import kvctl.node.migration.MigrationLimits;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Response;
@@ -32,7 +32,7 @@ import kvctl.sim.Simulation;
 /**
  * All nodes of a topology on one virtual clock, under {@link ClusterChecks}, with as many real clients as are asked for.
  * Verbs act at the current instant; time passes only in {@link #runFor}, {@link #until} and the {@code await} verbs, which
- * throw a {@link Breach} as soon as a rule is broken.
+ * throw a {@link RuleViolation} as soon as a rule is broken.
  */
 public final class KvCluster {
     private static final long CLIENT_TIMEOUT_MS = 4_000;
@@ -66,7 +66,7 @@ public final class KvCluster {
     private final Simulation simulation;
     private final Topology topology;
     private final SimNetwork<Envelope> network;
-    private final Underway underway = new Underway();
+    private final CoverageTracker underway = new CoverageTracker();
     private final ClusterChecks checks;
     private final TreeMap<Integer, SimServer> servers = new TreeMap<>();
     private final Map<String, SimServer> byAddress = new HashMap<>();
@@ -78,11 +78,11 @@ public final class KvCluster {
 
     /** @param hashing compares replicas after each turn, byte by byte; costs time where states are large */
     public KvCluster(Simulation simulation, Topology topology, boolean hashing) {
-        this(simulation, topology, Pace.DEFAULT, hashing);
+        this(simulation, topology, MigrationLimits.DEFAULT, hashing);
     }
 
     /** As the other one, with moves cut in another way. */
-    public KvCluster(Simulation simulation, Topology topology, Pace pace, boolean hashing) {
+    public KvCluster(Simulation simulation, Topology topology, MigrationLimits pace, boolean hashing) {
         this.simulation = simulation;
         this.topology = topology;
         this.checks = new ClusterChecks(topology.shardMap(), hashing, underway);
@@ -169,7 +169,7 @@ public final class KvCluster {
         return network;
     }
 
-    Underway underway() {
+    CoverageTracker underway() {
         return underway;
     }
 
@@ -307,7 +307,7 @@ public final class KvCluster {
 
     /** As {@link #until}, but it must come to hold. */
     public void await(String what, BooleanSupplier goal, long limitMs) {
-        Breach.unless(until(goal, limitMs), Rule.CONVERGENCE, "no %s within %d ms: %s", what, limitMs, this);
+        RuleViolation.unless(until(goal, limitMs), Rule.CONVERGENCE, "no %s within %d ms: %s", what, limitMs, this);
     }
 
     /** Waits for a future of a client; its failure is thrown. */
@@ -389,7 +389,7 @@ public final class KvCluster {
             KvException why =
                     asked.handle((made, thrown) -> KvClient.failure(thrown)).join();
             boolean again = why.code().retryable() && simulation.nowUs() < endUs;
-            Breach.unless(again, Rule.CONVERGENCE, "%s is refused: %s; %s", change, why.getMessage(), this);
+            RuleViolation.unless(again, Rule.CONVERGENCE, "%s is refused: %s; %s", change, why.getMessage(), this);
             runFor(20);
         }
     }
@@ -479,7 +479,7 @@ public final class KvCluster {
                 }
             }
             long own = stateHash(servers.get(nodeId), group.groupId(), applied);
-            Breach.unless(
+            RuleViolation.unless(
                     nodeId == group.nodeIds().get(0) || own == hash,
                     Rule.EQUAL_REPLICAS,
                     "n%d has another state of %s at index %d",
@@ -498,7 +498,7 @@ public final class KvCluster {
             KvMachine machine = servers.get(group.nodeIds().get(0)).core().machine(group.groupId());
             for (int shard = 0; shard < map.shardGroups().length; shard++) {
                 boolean owned = map.shardGroups()[shard] == group.groupId();
-                Breach.unless(
+                RuleViolation.unless(
                         machine.serves(shard) == owned,
                         Rule.NO_LEFTOVERS,
                         "shard %d of group %d is %s",
@@ -507,7 +507,7 @@ public final class KvCluster {
                         machine.shard(shard));
                 long counted = machine.keys(shard);
                 long found = ClusterChecks.rows(machine, shard);
-                Breach.unless(
+                RuleViolation.unless(
                         counted == found,
                         Rule.KEYS_CONSERVED,
                         "shard %d counts %d keys and has %d in %s",

@@ -252,7 +252,8 @@ public final class Load {
             String why = read.handle((result, thrown) ->
                             thrown == null ? "" : KvClient.failure(thrown).getMessage())
                     .join();
-            Breach.unless(why.isEmpty(), Rule.CONVERGENCE, "the last read of %s fails: %s %s", key, why, cluster);
+            RuleViolation.unless(
+                    why.isEmpty(), Rule.CONVERGENCE, "the last read of %s fails: %s %s", key, why, cluster);
         });
         History history = recorder.history();
         if (nodeReads != null) {
@@ -260,7 +261,7 @@ public final class Load {
             history = nodeReads.with(history);
         }
         Verdict verdict = Linearizability.check(history, SEARCH_STEPS);
-        Breach.unless(verdict.kind() == Verdict.Kind.OK, Rule.LINEARIZABLE, "%s", verdict);
+        RuleViolation.unless(verdict.kind() == Verdict.Kind.OK, Rule.LINEARIZABLE, "%s", verdict);
         Map<String, List<Operation>> appends = new TreeMap<>();
         for (Operation operation : history.operations()) {
             if (operation.kind() == Operation.Kind.APPEND
@@ -288,7 +289,7 @@ public final class Load {
                 case FAILED -> found == 0;
                 case UNKNOWN -> found <= 1;
             };
-            Breach.unless(right, Rule.ACKNOWLEDGED_ONCE, "%s is %d times in %s: %s", append, found, key, value);
+            RuleViolation.unless(right, Rule.ACKNOWLEDGED_ONCE, "%s is %d times in %s: %s", append, found, key, value);
         }
         Map<String, Operation.Outcome> outcomes = new HashMap<>();
         appends.forEach(append -> outcomes.put(append.argument(), append.outcome()));
@@ -299,7 +300,7 @@ public final class Load {
             String client = element.substring(0, element.indexOf('.'));
             long number = Long.parseLong(element.substring(element.indexOf('.') + 1));
             Long before = lastOfClient.put(client, number);
-            Breach.unless(
+            RuleViolation.unless(
                     before == null || before < number,
                     Rule.ACKNOWLEDGED_ONCE,
                     "client %s's appends are out of order in %s: %s",

@@ -102,7 +102,7 @@ final class NodeReads {
     }
 
     /** An open one. */
-    private interface Door extends PendingRequest.Door {
+    private interface Door extends PendingRequest.ResponseSink {
         @Override
         default boolean isFull() {
             return false;
@@ -174,18 +174,19 @@ final class NodeReads {
         }
         for (Old read : old) {
             long version = read.answer.shardVersion();
-            Breach.unless(
+            RuleViolation.unless(
                     version >= read.wanted.minVersion(), Rule.AS_OLD_AS_ASKED, "a client was there before: %s", read);
             long keyVersion = read.answer.answer() instanceof Value value ? value.version() : 0;
             for (Operation write : writes.getOrDefault(read.shardId, List.of())) {
-                Breach.unless(
+                RuleViolation.unless(
                         write.version() <= version || !read.mustHold(write),
                         Rule.AS_OLD_AS_ASKED,
                         "%s lacks %s",
                         read,
                         write);
                 if (write.key().equals(read.key) && write.version() <= version) {
-                    Breach.unless(fits(read, write, keyVersion), Rule.AS_OLD_AS_ASKED, "%s after %s", read, write);
+                    RuleViolation.unless(
+                            fits(read, write, keyVersion), Rule.AS_OLD_AS_ASKED, "%s after %s", read, write);
                 }
             }
         }

@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
-import kvctl.node.migration.Pace;
+import kvctl.node.migration.MigrationLimits;
 import kvctl.node.topology.Topology;
 import kvctl.sim.FaultRates;
 import kvctl.sim.LinkFaults;
@@ -49,7 +49,7 @@ public record ShardSwarm(
         Load.Options load,
         int filler,
         int fillerBytes,
-        Pace pace,
+        MigrationLimits pace,
         int patienceMs,
         boolean onOneMachine) {
     private static final int HEARTBEAT_MS = 50;
@@ -76,7 +76,7 @@ public record ShardSwarm(
                         1 + random.nextInt(4), dice.oneOf(2, 8, 30), dice.oneOf(0, 10, 40), 0.35, dice.maybe(0.5)),
                 dice.oneOf(0, 40, 120),
                 dice.oneOf(1, 30, 300),
-                new Pace(
+                new MigrationLimits(
                         dice.oneOf(1, 2, 8),
                         dice.oneOf(1, 200, 2_000, 64 << 10),
                         dice.oneOf(0, 3, 64),

@@ -11,12 +11,12 @@ import java.util.TreeSet;
 import java.util.function.LongConsumer;
 import java.util.random.RandomGenerator;
 import kvctl.node.auth.KnownPeers;
-import kvctl.node.control.Note;
+import kvctl.node.control.ControlMessage;
 import kvctl.node.core.Core;
 import kvctl.node.core.PendingRequest;
 import kvctl.node.fault.SimFaults;
-import kvctl.node.loop.Mail;
-import kvctl.node.migration.Pace;
+import kvctl.node.loop.InboundMessage;
+import kvctl.node.migration.MigrationLimits;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
@@ -77,7 +77,7 @@ public final class SimServer extends SimProcess {
             256 << 10);
 
     private final Topology topology;
-    private final Pace pace;
+    private final MigrationLimits pace;
     private final Topology.Node self;
     private final Sender sender;
     private final Watcher watcher;
@@ -113,7 +113,13 @@ public final class SimServer extends SimProcess {
     private long maintainedMs;
     private long leadersSeen;
 
-    SimServer(Topology topology, int nodeId, Pace pace, Simulation simulation, Sender sender, Watcher watcher) {
+    SimServer(
+            Topology topology,
+            int nodeId,
+            MigrationLimits pace,
+            Simulation simulation,
+            Sender sender,
+            Watcher watcher) {
         super(simulation, nodeId, "n" + nodeId);
         this.topology = topology;
         this.pace = pace;
@@ -237,7 +243,8 @@ public final class SimServer extends SimProcess {
         other.refused = true;
         if (other.outside && nowMs() - other.refusedAtMs >= DIAL_MS) {
             other.refusedAtMs = nowMs();
-            execute(nowMs -> core.receive(nodeId(), new Note.Lost(other.nodeId(), other.born, nodeId()), nowMs));
+            execute(nowMs ->
+                    core.receive(nodeId(), new ControlMessage.Lost(other.nodeId(), other.born, nodeId()), nowMs));
         }
         return false;
     }
@@ -262,11 +269,11 @@ public final class SimServer extends SimProcess {
 
     void receive(int from, Envelope envelope) {
         if (up() && !faults.inForce().cutFrom(from)) {
-            Mail mail = envelope.open(from);
+            InboundMessage mail = envelope.open(from);
             execute(nowMs -> {
                 if (mail.note() == null) {
                     core.receive(mail.groupId(), from, mail.message(), nowMs);
-                } else if (mail.note() instanceof Note.Probe probe) {
+                } else if (mail.note() instanceof ControlMessage.Probe probe) {
                     faults.inForce().probeArrived(from, probe.number());
                 } else {
                     core.receive(from, mail.note(), nowMs);
@@ -415,12 +422,12 @@ public final class SimServer extends SimProcess {
             part.run();
         } catch (StorageException e) {
             if (!injected(e)) {
-                throw new Breach(Rule.NODE_INVARIANT, "n" + nodeId() + ": " + e.getMessage(), e);
+                throw new RuleViolation(Rule.NODE_INVARIANT, "n" + nodeId() + ": " + e.getMessage(), e);
             }
             crash();
             watcher.diskFailed(this);
         } catch (IllegalStateException | IllegalArgumentException | NullPointerException e) {
-            throw new Breach(Rule.NODE_INVARIANT, "n" + nodeId() + ": " + e, e);
+            throw new RuleViolation(Rule.NODE_INVARIANT, "n" + nodeId() + ": " + e, e);
         }
     }
 
@@ -465,7 +472,7 @@ public final class SimServer extends SimProcess {
 
         @Override
         public void probe(int to, long number) {
-            post(to, Envelope.of(new Note.Probe(number)));
+            post(to, Envelope.of(new ControlMessage.Probe(number)));
         }
     }
 
@@ -479,7 +486,7 @@ public final class SimServer extends SimProcess {
         }
 
         @Override
-        public void send(int to, Note note) {
+        public void send(int to, ControlMessage note) {
             unsent.add(() -> post(to, Envelope.of(note)));
         }
 

@@ -95,7 +95,7 @@ final class SimTransport implements Transport {
         try {
             callback.run();
         } catch (IllegalStateException | IllegalArgumentException | NullPointerException e) {
-            throw new Breach(Rule.NODE_INVARIANT, "client " + clientId + ": " + e, e);
+            throw new RuleViolation(Rule.NODE_INVARIANT, "client " + clientId + ": " + e, e);
         } finally {
             inCallback = false;
         }
@@ -128,7 +128,7 @@ final class SimTransport implements Transport {
     }
 
     /** One connection, both ends of it. */
-    final class Connection implements Link, PendingRequest.Door {
+    final class Connection implements Link, PendingRequest.ResponseSink {
         private final SimServer server;
         private final int place;
         private final Listener listener;

@@ -173,7 +173,7 @@ final class TxnLoad {
     /** A breach is thrown by an event of its own, since a future would swallow the breach. */
     private void laterUnless(boolean holds, String format, Object... args) {
         if (!holds) {
-            simulation.after(0, () -> Breach.unless(false, Rule.GONE_AT_ITS_END, format, args));
+            simulation.after(0, () -> RuleViolation.unless(false, Rule.GONE_AT_ITS_END, format, args));
         }
     }
 
@@ -196,7 +196,8 @@ final class TxnLoad {
         for (String key : keys) { // Before the reads, which would make the leaders end what they have overlooked.
             int shard = Shards.of(Load.bytes(key), swarm.shards());
             long leftMs = cluster.newest(shard).clocks().leftMs(shard, Load.bytes(key));
-            Breach.unless(leftMs > Limits.TTL_MAX_MS, Rule.GONE_AT_ITS_END, "%s never ends: %d ms left", key, leftMs);
+            RuleViolation.unless(
+                    leftMs > Limits.TTL_MAX_MS, Rule.GONE_AT_ITS_END, "%s never ends: %d ms left", key, leftMs);
         }
         List<CompletableFuture<TxnOperation>> reads =
                 keys.stream().map(key -> read(clients.get(0), ++processes, key)).toList();

@@ -48,7 +48,7 @@ final class TxnRules {
         TxnRules rules = new TxnRules(history, watchers.get(0));
         rules.checkLocks();
         TxnCheck.Finding found = TxnCheck.check(history, Budget.USUAL, MinimumLoad.ANY);
-        Breach.unless(found.verdict().kind() == Verdict.Kind.OK, Rule.ALL_OR_NOTHING, "%s", found);
+        RuleViolation.unless(found.verdict().kind() == Verdict.Kind.OK, Rule.ALL_OR_NOTHING, "%s", found);
         for (Watcher watcher : watchers) {
             history.operations().forEach(op -> rules.checkIsTold(watcher, op));
             watcher.stretches().forEach(stretch -> rules.checkVersions(watcher, stretch));
@@ -74,7 +74,7 @@ final class TxnRules {
                         Long.compare(one.answer().version(), other.answer().version()))
                 .forEach(op -> {
                     TxnOperation before = holders.put(op.tag(), op);
-                    Breach.unless(
+                    RuleViolation.unless(
                             before == null || heldUntilNs(before) <= op.endNs(),
                             Rule.ONE_HOLDER,
                             "%s while this still holds it: %s",
@@ -122,7 +122,7 @@ final class TxnRules {
                                                 && TxnOperation.text(event.value())
                                                         .equals(op.answer().value()))
                 : fits(watcher, op, events);
-        Breach.unless(isTold, Rule.WATCH_TELLS_ALL, "%s is told %s for %s", watcher, SimText.of(events), op);
+        RuleViolation.unless(isTold, Rule.WATCH_TELLS_ALL, "%s is told %s for %s", watcher, SimText.of(events), op);
     }
 
     /** A delete may find no key, and a new end may be the old one. */
@@ -145,7 +145,7 @@ final class TxnRules {
             }
             if (problem != null) {
                 String format = "%s is told %s for version %d of shard %d, %s";
-                throw new Breach(
+                throw new RuleViolation(
                         Rule.WATCH_TELLS_ALL, format.formatted(watcher, SimText.of(events), version, shard, problem));
             }
         }
@@ -216,7 +216,7 @@ final class TxnRules {
                     for (KeyEvent event : told.events()) {
                         String key = TxnOperation.text(event.key());
                         Long notBeforeNs = earliestNs.remove(key);
-                        Breach.unless(
+                        RuleViolation.unless(
                                 event.kind() != KeyEvent.Kind.EXPIRE
                                         || notBeforeNs == null
                                         || notBeforeNs <= told.atNs(),

@@ -94,7 +94,7 @@ final class Watcher {
     private void take(List<KeyEvent> events) {
         KeyEvent first = events.get(0);
         NavigableMap<Long, Told> ofShard = told.get(shardOf(first.key()));
-        Breach.unless(
+        RuleViolation.unless(
                 ofShard.ceilingKey(first.version()) == null,
                 Rule.WATCH_TELLS_ALL,
                 "%s is told version %d of shard %d twice, or after a later one",
@@ -135,7 +135,7 @@ final class Watcher {
         boolean restarted = cluster.servers().stream().anyMatch(server -> server.incarnation() > 1);
         boolean excused = why.code() == KvException.Code.CONFLICT
                 && (restarted || cluster.underway().snapshots() > 0);
-        Breach.unless(excused, Rule.WATCH_TELLS_ALL, "%s ends with %s: %s", this, why.code(), why.getMessage());
+        RuleViolation.unless(excused, Rule.WATCH_TELLS_ALL, "%s ends with %s: %s", this, why.code(), why.getMessage());
         lostByRestart += restarted ? 1 : 0;
         lostBySnapshot += restarted ? 0 : 1;
         endStretches();

@@ -3,8 +3,8 @@ package kvctl.node.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.SplittableRandom;
-import kvctl.node.control.Note;
-import kvctl.node.control.Room;
+import kvctl.node.control.ControlMessage;
+import kvctl.node.control.DiskWatermarks;
 import kvctl.node.topology.Topology;
 import kvctl.raft.Message;
 import kvctl.raft.StateMachine;
@@ -30,7 +30,7 @@ class CoreTest {
         public void send(int groupId, int to, Message message) {}
 
         @Override
-        public void send(int to, Note note) {}
+        public void send(int to, ControlMessage note) {}
     }
 
     private static Storage open(MemoryDisk on) {
@@ -65,7 +65,7 @@ class CoreTest {
         long before = storage.usage().bytes();
         core.receive(1, 2, new Message.InstallSnapshot(100, 2, 50, 1, 1, 0, piece, false, 0, 1), nowMs);
         pass(1);
-        disk.room(Room.LITTLE_DISK_BYTES - 1);
+        disk.room(DiskWatermarks.LITTLE_DISK_BYTES - 1);
         pass(100);
         pass(5_000);
         assertThat(storage.usage().bytes()).as("there may be room again soon").isGreaterThan(before + piece.length / 2);

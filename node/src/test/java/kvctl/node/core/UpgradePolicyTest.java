@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
-import kvctl.node.control.Note;
+import kvctl.node.control.ControlMessage;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.Request;
@@ -42,7 +42,7 @@ class UpgradePolicyTest {
         public void send(int groupId, int to, Message message) {}
 
         @Override
-        public void send(int to, Note note) {}
+        public void send(int to, ControlMessage note) {}
 
         @Override
         public String older(int version, boolean isThere) {
@@ -71,7 +71,7 @@ class UpgradePolicyTest {
 
     private Response send(Request request) {
         List<Response> responses = new ArrayList<>();
-        PendingRequest.Door door = new PendingRequest.Door() {
+        PendingRequest.ResponseSink door = new PendingRequest.ResponseSink() {
             @Override
             public void answer(PendingRequest pending, Response response) {
                 responses.add(response);

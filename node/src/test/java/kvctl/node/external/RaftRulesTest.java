@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 /** Each rule has a break that is named, and beside it what looks alike and is correct. */
 final class RaftRulesTest {
     private final RaftRules rules = new RaftRules();
-    private final Map<String, Belief> beliefs = new HashMap<>();
+    private final Map<String, ReportedRaftState> beliefs = new HashMap<>();
 
     @Test
     void aTermHasOneLeader() throws Exception {
@@ -107,9 +107,9 @@ final class RaftRulesTest {
     void whatAProgramDoesNotSayIsNotHeldAgainstIt() throws Exception {
         for (String node : new String[] {"n1", "n2"}) {
             String body = "{'type':'state','role':'leader','vote':'%1$s','first':0,'log':[[%2$s,'a']]}";
-            Belief now = Belief.of(
-                    Packet.typed(body.formatted(node, node.substring(1)).replace('\'', '"')));
-            assertThat(rules.broken(node, Belief.UNTOLD, now)).isNull();
+            ReportedRaftState now = ReportedRaftState.of(MaelstromMessage.typed(
+                    body.formatted(node, node.substring(1)).replace('\'', '"')));
+            assertThat(rules.broken(node, ReportedRaftState.UNTOLD, now)).isNull();
         }
     }
 
@@ -127,10 +127,10 @@ final class RaftRulesTest {
         assertThatThrownBy(() -> says("n1", "leader", 1, ",'log':['x=1']")).hasMessageStartingWith("\"log\" must be");
     }
 
-    private String says(String node, String role, int term, String more) throws Packet.Malformed {
+    private String says(String node, String role, int term, String more) throws MaelstromMessage.Malformed {
         String body = "{'type':'state','role':'%s','term':%d%s}".formatted(role, term, more);
-        Belief now = Belief.of(Packet.typed(body.replace('\'', '"')));
-        Belief before = beliefs.put(node, now);
-        return rules.broken(node, before == null ? Belief.UNTOLD : before, now);
+        ReportedRaftState now = ReportedRaftState.of(MaelstromMessage.typed(body.replace('\'', '"')));
+        ReportedRaftState before = beliefs.put(node, now);
+        return rules.broken(node, before == null ? ReportedRaftState.UNTOLD : before, now);
     }
 }

@@ -19,7 +19,7 @@ final class RequestsTest {
     private static final Request.Tag TAG = new Request.Tag(1, 2, 3, 1);
     private static final Request PUT = new Request.Put(TAG, bytes("k"), bytes("v"));
 
-    private final Writes writes = new Writes();
+    private final WriteDeduplicator writes = new WriteDeduplicator();
     private final List<Response> answers = new ArrayList<>();
     private final List<Consumer<Response>> asked = new ArrayList<>();
 
@@ -60,7 +60,8 @@ final class RequestsTest {
         "1000,false"
     })
     void anErrorIsDefiniteAsMaelstromSays(int code, boolean isDefinite) {
-        Packet reply = Packet.of("n1", "c1", Packet.body("error").put("code", code));
+        MaelstromMessage reply =
+                MaelstromMessage.of("n1", "c1", MaelstromMessage.body("error").put("code", code));
         Response response = LinKv.response(PUT, "write", reply, reply.tree());
         assertThat(((Response.Refused) response).code().definite()).isEqualTo(isDefinite);
     }
@@ -77,11 +78,11 @@ final class RequestsTest {
     @Test
     void aReplyCountsOnceAndOnlyForItsClient() {
         Clients clients = new Clients();
-        List<Packet> replies = new ArrayList<>();
-        assertThat(clients.ask(5, "n1", Packet.body("read"), 100, (reply, body) -> replies.add(reply))
+        List<MaelstromMessage> replies = new ArrayList<>();
+        assertThat(clients.ask(5, "n1", MaelstromMessage.body("read"), 100, (reply, body) -> replies.add(reply))
                         .src())
                 .isEqualTo("c1");
-        assertThat(clients.ask(6, "n1", Packet.body("read"), 100, (reply, body) -> replies.add(reply))
+        assertThat(clients.ask(6, "n1", MaelstromMessage.body("read"), 100, (reply, body) -> replies.add(reply))
                         .src())
                 .isEqualTo("c2");
         assertThat(clients.replied(reply("c2", 5))).contains("c2 has sent no request");
@@ -105,13 +106,14 @@ final class RequestsTest {
         assertThat(ask(services, "lin-tso", "'ts'")).isLessThan(ask(services, "lin-tso", "'ts'"));
     }
 
-    private static String ask(Services services, String service, String body) throws Packet.Malformed {
-        return services.answer(service, Packet.typed(("{'type':" + body + "}").replace('\'', '"')))
+    private static String ask(Services services, String service, String body) throws MaelstromMessage.Malformed {
+        return services.answer(service, MaelstromMessage.typed(("{'type':" + body + "}").replace('\'', '"')))
                 .toString();
     }
 
-    private static Packet reply(String client, long id) {
-        return Packet.of("n1", client, Packet.body("read_ok").put("in_reply_to", id));
+    private static MaelstromMessage reply(String client, long id) {
+        return MaelstromMessage.of(
+                "n1", client, MaelstromMessage.body("read_ok").put("in_reply_to", id));
     }
 
     private static byte[] bytes(String text) {

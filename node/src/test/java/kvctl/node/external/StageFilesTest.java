@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 import kvctl.node.external.LoggedMessage.Fate;
-import kvctl.node.external.Remark.Kind;
+import kvctl.node.external.ProgramDiagnostic.Kind;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -20,7 +20,7 @@ final class StageFilesTest {
     @Test
     void theLogKeepsAtLeastABlockOfMessages() throws Exception {
         MessageLog log = new MessageLog(folder);
-        Packet packet = new Packet("n1", "n2", "t", "{}");
+        MaelstromMessage packet = new MaelstromMessage("n1", "n2", "t", "{}");
         int all = 2 * MessageLog.BLOCK + 10;
         for (int i = 0; i < all; i++) {
             log.add(log.nextNumber(), 1, "n1", packet, Fate.ARRIVED);
@@ -36,7 +36,12 @@ final class StageFilesTest {
     @Test
     void noTextOfAProgramBreaksALine() throws Exception {
         MessageLog log = new MessageLog(folder);
-        log.add(1, 1, "n1", new Packet("n1", "n\t2", "a\nb", "{\t" + "😀".repeat(1000) + "\r}"), Fate.UNHEARD);
+        log.add(
+                1,
+                1,
+                "n1",
+                new MaelstromMessage("n1", "n\t2", "a\nb", "{\t" + "😀".repeat(1000) + "\r}"),
+                Fate.UNHEARD);
         log.flush();
         assertThat(logged()).singleElement().satisfies(message -> {
             assertThat(List.of(message.to(), message.type())).containsExactly("n 2", "a b");
@@ -54,19 +59,22 @@ final class StageFilesTest {
 
     @Test
     void theFirstBreakOutlastsAllLaterRemarks() throws Exception {
-        Remarks remarks = new Remarks(folder);
-        assertThat(remarks.add(new Remark(0, "n1", Kind.OUTPUT, "a\tb\n\u001b[2J")))
+        DiagnosticLog remarks = new DiagnosticLog(folder);
+        assertThat(remarks.add(new ProgramDiagnostic(0, "n1", Kind.OUTPUT, "a\tb\n\u001b[2J")))
                 .isTrue();
-        assertThat(remarks.add(new Remark(1, "n1", Kind.OUTPUT, "again"))).isFalse();
-        assertThat(Remark.read(folder))
+        assertThat(remarks.add(new ProgramDiagnostic(1, "n1", Kind.OUTPUT, "again")))
+                .isFalse();
+        assertThat(ProgramDiagnostic.read(folder))
                 .singleElement()
-                .extracting(Remark::text)
+                .extracting(ProgramDiagnostic::text)
                 .asString()
                 .doesNotContain("\u001b");
         for (int i = 1; i <= 300; i++) {
-            remarks.add(new Remark(i * 10_000L, "n1", Kind.RAFT, "break " + i));
+            remarks.add(new ProgramDiagnostic(i * 10_000L, "n1", Kind.RAFT, "break " + i));
         }
-        List<String> texts = Remark.read(folder).stream().map(Remark::text).toList();
+        List<String> texts = ProgramDiagnostic.read(folder).stream()
+                .map(ProgramDiagnostic::text)
+                .toList();
         assertThat(texts).hasSize(100).startsWith("break 1").endsWith("break 300");
     }
 }

@@ -12,7 +12,7 @@ import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.node.loop.Metrics;
-import kvctl.node.net.Machine;
+import kvctl.node.net.HostMetrics;
 import kvctl.protocol.Build;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Request;
@@ -83,7 +83,7 @@ final class ExpositionTest {
                 30_000_000,
                 new Exposition.Neighbours(map, List.of(others), links),
                 new Exposition.Host(
-                        new Machine.Costs(12_340, 250, 40, 1024),
+                        new HostMetrics.Costs(12_340, 250, 40, 1024),
                         1_800_000_000_000L,
                         new Tls.Ends(1_830_000_000_000L, 2_000_000_000_000L),
                         new Build("0.1.0", "28bc628d"))));

@@ -12,7 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
-import kvctl.node.kv.command.Once;
+import kvctl.node.kv.command.DeduplicatedCommand;
 import kvctl.node.kv.command.TxnCommand;
 import kvctl.node.kv.command.UpgradeCommand;
 import kvctl.protocol.Request;
@@ -126,7 +126,9 @@ class RequestIdReuseTest {
     /** Fingerprints are on disk, so a change of the hash function would refuse true retries. */
     @Test
     void fingerprintsAreStable() {
-        assertThat(differentWrites(ID, 1).stream().map(Once::decode).map(Fingerprints::of))
+        assertThat(differentWrites(ID, 1).stream()
+                        .map(DeduplicatedCommand::decode)
+                        .map(Fingerprints::of))
                 .startsWith(-952563550)
                 .endsWith(-464363654);
     }

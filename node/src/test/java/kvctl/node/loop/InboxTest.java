@@ -15,15 +15,15 @@ import org.junit.jupiter.api.Timeout;
 
 class InboxTest {
     private final Inbox inbox = new Inbox(3, 100, 2, 1000);
-    private final List<Mail> mails = new ArrayList<>();
+    private final List<InboundMessage> mails = new ArrayList<>();
     private final List<PendingRequest> requests = new ArrayList<>();
 
-    private static Mail vote(long term) {
-        return new Mail(2, 1, new Message.RequestVoteReply(term, true), null, 5);
+    private static InboundMessage vote(long term) {
+        return new InboundMessage(2, 1, new Message.RequestVoteReply(term, true), null, 5);
     }
 
-    private static Mail append(long term, int bytes) {
-        return new Mail(2, 1, new Message.AppendEntries(term, 2, 0, 0, List.of(), 0, 0, 0), null, bytes);
+    private static InboundMessage append(long term, int bytes) {
+        return new InboundMessage(2, 1, new Message.AppendEntries(term, 2, 0, 0, List.of(), 0, 0, 0), null, bytes);
     }
 
     private static PendingRequest request(int bytes) {
@@ -58,7 +58,7 @@ class InboxTest {
 
     @Test
     void A10_whatWaitsOfANodeThatWasCutOffIsForgottenAndItsRoomIsFree() {
-        Mail other = new Mail(3, 1, new Message.RequestVoteReply(9, true), null, 5);
+        InboundMessage other = new InboundMessage(3, 1, new Message.RequestVoteReply(9, true), null, 5);
         inbox.offer(List.of(append(1, 90), append(2, 20), vote(3), other));
         inbox.forget(nodeId -> nodeId == 2);
         inbox.offer(List.of(append(4, 90), append(5, 20)));
@@ -126,7 +126,7 @@ class InboxTest {
             int from = i;
             producers.add(new Thread(() -> {
                 for (int n = 0; n < each; n++) {
-                    Mail mail = new Mail(from, 1, new Message.RequestVoteReply(n, true), null, 5);
+                    InboundMessage mail = new InboundMessage(from, 1, new Message.RequestVoteReply(n, true), null, 5);
                     wide.offer(List.of(mail, append(from * 1_000_000L + n, 10)));
                     while (!wide.offer(new PendingRequest(null, from * 1_000_000L + n, new Request.GetMap(), 0, 10))) {
                         Thread.yield();
@@ -145,7 +145,7 @@ class InboxTest {
             requests.clear();
             wide.drain(mails, requests, 64, 2_000);
             left -= mails.size() + requests.size();
-            for (Mail mail : mails) {
+            for (InboundMessage mail : mails) {
                 long term = mail.message().term();
                 if (mail.isBulk()) {
                     assertThat(term % 1_000_000).isEqualTo(nextEntry[(int) (term / 1_000_000)]++);

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import kvctl.node.control.Note;
+import kvctl.node.control.ControlMessage;
 import kvctl.node.core.Core;
 import kvctl.node.core.PendingRequest;
 import kvctl.node.fault.Faults;
@@ -68,14 +68,14 @@ class NodeLoopTest {
         }
 
         @Override
-        public void send(int to, Note note) {
+        public void send(int to, ControlMessage note) {
             throw new AssertionError(note);
         }
     }
 
     private CompletableFuture<Response> ask(Request request) {
         CompletableFuture<Response> answer = new CompletableFuture<>();
-        PendingRequest.Door door = new PendingRequest.Door() {
+        PendingRequest.ResponseSink door = new PendingRequest.ResponseSink() {
             @Override
             public void answer(PendingRequest pending, Response response) {
                 assertThat(answer.complete(response)).as("answered once").isTrue();

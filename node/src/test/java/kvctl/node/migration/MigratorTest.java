@@ -8,7 +8,7 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
-import kvctl.node.control.Room;
+import kvctl.node.control.DiskWatermarks;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.ControllerBox;
 import kvctl.node.kv.KvMachine;
@@ -37,14 +37,15 @@ class MigratorTest {
             Storage.inMemory(new MemoryDisk(), new Identity("id", "n1", 1), 1, StorageConfig.DEFAULT);
     private final MultiRaft turn = new MultiRaft(1, storage, (group, to, message) -> {});
     private final TreeMap<Integer, KvMachine> machines = new TreeMap<>();
-    private final Migrator migrator = new Migrator(1, Pace.DEFAULT, turn, new OneGroup(), () -> map, (to, note) -> {});
+    private final Migrator migrator =
+            new Migrator(1, MigrationLimits.DEFAULT, turn, new OneGroup(), () -> map, (to, note) -> {});
     private long nowMs;
 
     private final class OneGroup implements Migrator.Hosted {
-        private final Room room = new Room(1, (to, note) -> {});
+        private final DiskWatermarks room = new DiskWatermarks(1, (to, note) -> {});
 
         @Override
-        public Room room() {
+        public DiskWatermarks room() {
             return room;
         }
 

@@ -4,10 +4,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.LongFunction;
-import kvctl.node.sim.Breach;
 import kvctl.node.sim.ClusterRun;
 import kvctl.node.sim.ClusterSize;
-import kvctl.node.sim.Shortest;
+import kvctl.node.sim.RuleViolation;
+import kvctl.node.sim.ScheduleShrinker;
 import kvctl.sim.FaultSchedule;
 
 /**
@@ -20,7 +20,7 @@ public final class ShortestOf implements LongFunction<Map<String, Object>> {
     @Override
     public Map<String, Object> apply(long seed) {
         ClusterRun.Options options = ClusterRun.Options.of(seed, ClusterSize.DRAWN);
-        Shortest shortest = Shortest.of(options, RUNS_MAX, () -> false);
+        ScheduleShrinker shortest = ScheduleShrinker.of(options, RUNS_MAX, () -> false);
         if (shortest == null) {
             return null;
         }
@@ -46,9 +46,9 @@ public final class ShortestOf implements LongFunction<Map<String, Object>> {
     }
 
     /** Without some of the faults another rule may break: a schedule is the shortest for one of them. */
-    private static boolean breaksTheSame(ClusterRun.Options options, Shortest shortest) {
-        return ClusterRun.recorded(options, 0).broken() instanceof Breach breach
-                && shortest.outcome().broken() instanceof Breach known
+    private static boolean breaksTheSame(ClusterRun.Options options, ScheduleShrinker shortest) {
+        return ClusterRun.recorded(options, 0).broken() instanceof RuleViolation breach
+                && shortest.outcome().broken() instanceof RuleViolation known
                 && breach.rule() == known.rule();
     }
 }

@@ -11,12 +11,12 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import kvctl.node.control.Note;
-import kvctl.node.control.Room;
+import kvctl.node.control.ControlMessage;
+import kvctl.node.control.DiskWatermarks;
+import kvctl.node.controller.DesiredMembership;
 import kvctl.node.controller.Replicas;
-import kvctl.node.controller.Roster;
 import kvctl.node.kv.KvMachine;
-import kvctl.node.loop.Mail;
+import kvctl.node.loop.InboundMessage;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
@@ -51,26 +51,26 @@ class PeerCodecTest {
                 new Message.ReadIndexReply(4, 1L << 48, 12));
     }
 
-    private static List<Note> notes() {
+    private static List<ControlMessage> notes() {
         return List.of(
-                new Note.MapWanted(BIG),
-                new Note.MapNews(Topology.defaults("demo", 5, 3, 7101).shardMap(), Roster.FIRST),
-                new Note.MapNews(Topology.defaults("demo", 5, 3, 7101).shardMap(), roster()),
-                new Note.Placed(3, BIG, 5),
-                new Note.Lost(3, BIG, 5),
-                new Note.Pull(7, BIG, 1, Integer.MAX_VALUE, 2, new byte[] {1, 2}),
-                new Note.Piece(7, 3, 1, 2, true, null),
-                new Note.Piece(7, 3, 1, 2, false, KvMachine.emptyChunk(7, 3)),
-                new Note.Arrived(4095, 9, 3),
-                new Note.Probe(BIG),
-                new Note.RoomLeft(Room.Level.LITTLE));
+                new ControlMessage.MapWanted(BIG),
+                new ControlMessage.MapNews(Topology.defaults("demo", 5, 3, 7101).shardMap(), DesiredMembership.FIRST),
+                new ControlMessage.MapNews(Topology.defaults("demo", 5, 3, 7101).shardMap(), roster()),
+                new ControlMessage.Placed(3, BIG, 5),
+                new ControlMessage.Lost(3, BIG, 5),
+                new ControlMessage.Pull(7, BIG, 1, Integer.MAX_VALUE, 2, new byte[] {1, 2}),
+                new ControlMessage.Piece(7, 3, 1, 2, true, null),
+                new ControlMessage.Piece(7, 3, 1, 2, false, KvMachine.emptyChunk(7, 3)),
+                new ControlMessage.Arrived(4095, 9, 3),
+                new ControlMessage.Probe(BIG),
+                new ControlMessage.RoomLeft(DiskWatermarks.Level.LITTLE));
     }
 
-    private static Roster roster() {
+    private static DesiredMembership roster() {
         Members.Member three = new Members.Member(3, 0);
         Members.Member other = new Members.Member(3, 77);
         Replicas replicas = new Replicas(List.of(1, 2, 3), List.of(other), List.of(three), 77, false);
-        return new Roster(
+        return new DesiredMembership(
                 new TreeMap<>(Map.of(2, replicas)),
                 new TreeMap<>(Map.of(6, new ShardMap.Node(6, "n6", "::1", 7106))),
                 new TreeSet<>(Set.of(4)),
@@ -81,7 +81,7 @@ class PeerCodecTest {
         return written(messages, List.of());
     }
 
-    private static byte[] written(List<Message> messages, List<Note> notes) {
+    private static byte[] written(List<Message> messages, List<ControlMessage> notes) {
         BytesWriter out = new BytesWriter();
         int groupId = 1;
         for (Message message : messages) {
@@ -91,13 +91,13 @@ class PeerCodecTest {
         return out.toBytes();
     }
 
-    private static List<Mail> read(byte[] bytes) throws ProtocolException {
+    private static List<InboundMessage> read(byte[] bytes) throws ProtocolException {
         return PeerCodec.readAll(new BytesReader(bytes), 3);
     }
 
     @Test
     void everyMessageComesBackAsItWas() throws ProtocolException {
-        List<Mail> mails = read(written(samples()));
+        List<InboundMessage> mails = read(written(samples()));
         assertThat(mails).hasSize(samples().size());
         int bytes = 0;
         for (int i = 0; i < mails.size(); i++) {
@@ -113,7 +113,7 @@ class PeerCodecTest {
 
     @Test
     void everyNoteComesBackAsItWas() throws ProtocolException {
-        List<Mail> mails = read(written(samples().subList(0, 1), notes()));
+        List<InboundMessage> mails = read(written(samples().subList(0, 1), notes()));
         assertThat(mails).hasSize(1 + notes().size());
         for (int i = 0; i < notes().size(); i++) {
             assertThat(mails.get(1 + i).note()).usingRecursiveComparison().isEqualTo(notes().get(i));
@@ -127,7 +127,7 @@ class PeerCodecTest {
         assertThat(kinds).contains(Message.class.getPermittedSubclasses());
         kinds.clear();
         notes().forEach(note -> kinds.add(note.getClass()));
-        assertThat(kinds).contains(Note.class.getPermittedSubclasses());
+        assertThat(kinds).contains(ControlMessage.class.getPermittedSubclasses());
     }
 
     @Test
@@ -153,14 +153,14 @@ class PeerCodecTest {
             for (int i = 0; i < changes; i++) {
                 bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
             }
-            List<Mail> mails;
+            List<InboundMessage> mails;
             try {
                 mails = read(bytes);
             } catch (ProtocolException e) {
                 continue;
             }
             BytesWriter again = new BytesWriter();
-            for (Mail mail : mails) {
+            for (InboundMessage mail : mails) {
                 if (mail.note() == null) {
                     PeerCodec.write(again, mail.groupId(), mail.message());
                 } else {

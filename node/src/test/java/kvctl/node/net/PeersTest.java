@@ -22,10 +22,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import kvctl.node.auth.Access;
 import kvctl.node.auth.KnownPeers;
-import kvctl.node.auth.Self;
-import kvctl.node.fault.FaultDoor;
+import kvctl.node.auth.NodeIdentity;
+import kvctl.node.fault.FaultRequestHandler;
 import kvctl.node.fault.Faults;
-import kvctl.node.loop.Mail;
+import kvctl.node.loop.InboundMessage;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Fault;
@@ -63,7 +63,7 @@ class PeersTest {
                         .formatted(port.getLocalPort()));
         threads = new MultiThreadIoEventLoopGroup(1, new DefaultThreadFactory("net", true), NioIoHandler.newFactory());
         peers = new Peers(
-                new Self("test", topology, topology.node(1), 77, new KnownPeers(), Access.OPEN, null),
+                new NodeIdentity("test", topology, topology.node(1), 77, new KnownPeers(), Access.OPEN, null),
                 threads,
                 Runnable::run,
                 faults,
@@ -157,7 +157,7 @@ class PeersTest {
                     .containsExactly(3L, 4L);
             Frame.Peer appends = (Frame.Peer) read(in);
             assertThat(PeerCodec.readAll(appends.body(), 1))
-                    .extracting(Mail::groupId)
+                    .extracting(InboundMessage::groupId)
                     .containsExactly(1, 2);
         }
     }
@@ -272,7 +272,7 @@ class PeersTest {
     }
 
     private void ask(Request.OfFaults request) throws Exception {
-        FaultDoor door = new FaultDoor("n1", faults);
+        FaultRequestHandler door = new FaultRequestHandler("n1", faults);
         CompletableFuture<Response> answer = new CompletableFuture<>();
         threads.next().execute(() -> door.answer(request, answer::complete));
         assertThat(answer.get(10, TimeUnit.SECONDS)).isInstanceOf(Response.FaultsReply.class);

@@ -7,7 +7,7 @@ import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.embedded.EmbeddedChannel;
 import kvctl.node.auth.Access;
 import kvctl.node.auth.KnownPeers;
-import kvctl.node.auth.Self;
+import kvctl.node.auth.NodeIdentity;
 import kvctl.node.loop.Inbox;
 import kvctl.node.loop.RealClock;
 import kvctl.node.topology.Topology;
@@ -18,12 +18,13 @@ class StallDetectionTest {
     @Test
     void partialWriteOfALargeReplyCountsAsProgress() {
         Topology topology = Topology.defaults("test", 1, 1, 7101);
-        Self self = new Self("test", topology, topology.node(1), 1, new KnownPeers(), Access.OPEN, null);
+        NodeIdentity self =
+                new NodeIdentity("test", topology, topology.node(1), 1, new KnownPeers(), Access.OPEN, null);
         Inbox inbox = new Inbox(10, 1000, 10_000, 100 << 20);
         Server server = new Server(self, inbox, topology::shardMap, nodeId -> {}, 1000, failure -> {});
         EmbeddedChannel channel = new EmbeddedChannel();
-        Doorway gateway = new Doorway(self, server, null, nodeId -> true, channel.eventLoop(), Runnable::run);
-        Guest connection = new Guest(gateway, 60_000, 60_000);
+        Gateway gateway = new Gateway(self, server, null, nodeId -> true, channel.eventLoop(), Runnable::run);
+        GatewayConnection connection = new GatewayConnection(gateway, 60_000, 60_000);
         channel.pipeline().addLast(connection);
         try {
             channel.write(Unpooled.wrappedBuffer(new byte[4 << 20]));

@@ -8,8 +8,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import kvctl.client.Result;
+import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
-import kvctl.node.resp.command.Verb;
 import kvctl.protocol.Response;
 import org.junit.jupiter.api.Test;
 
@@ -23,7 +23,7 @@ final class ReadBatchTest {
 
     private int answered(String keys, Response... responses) {
         List<Command> reads = Arrays.stream(keys.split(" "))
-                .map(key -> new Command(Verb.GET, new byte[][] {"GET".getBytes(UTF_8), key.getBytes(UTF_8)}))
+                .map(key -> new Command(RedisCommand.GET, new byte[][] {"GET".getBytes(UTF_8), key.getBytes(UTF_8)}))
                 .toList();
         ArrayDeque<Response> left = new ArrayDeque<>(List.of(responses));
         List<Reply> replies = new ReadBatch(

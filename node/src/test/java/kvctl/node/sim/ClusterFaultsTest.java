@@ -464,7 +464,7 @@ class ClusterFaultsTest {
         return answer;
     }
 
-    private static final class Answer implements PendingRequest.Door {
+    private static final class Answer implements PendingRequest.ResponseSink {
         private Response response;
 
         @Override

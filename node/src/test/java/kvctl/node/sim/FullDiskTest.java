@@ -10,7 +10,7 @@ import java.util.stream.IntStream;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Result;
-import kvctl.node.control.Room;
+import kvctl.node.control.DiskWatermarks;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Txn;
@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 /** Disks fill up: nothing is lost, nobody stops, and nothing needs a restart (HAZARDS D12). */
 class FullDiskTest {
     private static final long SOON_MS = 3_000;
-    private static final long LITTLE = Room.LITTLE_DISK_BYTES - 1;
+    private static final long LITTLE = DiskWatermarks.LITTLE_DISK_BYTES - 1;
     private static final byte[] KEY = "a".getBytes(UTF_8);
 
     private final KvCluster cluster = new KvCluster(

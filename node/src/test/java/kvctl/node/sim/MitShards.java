@@ -105,7 +105,7 @@ final class MitShards {
         expected.forEach((key, value) -> {
             byte[] found = await(load.get(key)).value();
             String text = found == null ? "" : new String(found, StandardCharsets.ISO_8859_1);
-            Breach.unless(text.equals(value), Rule.ACKNOWLEDGED_ONCE, "%s is '%s', not '%s'", key, text, value);
+            RuleViolation.unless(text.equals(value), Rule.ACKNOWLEDGED_ONCE, "%s is '%s', not '%s'", key, text, value);
         });
     }
 
@@ -124,7 +124,7 @@ final class MitShards {
             for (int groupId : server.core().groups()) {
                 boolean isShort = groupId == ShardMap.CONTROLLER
                         || cluster.until(() -> server.core().status(groupId).logBytes() <= logBytesMax, MOMENT_MS);
-                Breach.unless(
+                RuleViolation.unless(
                         isShort,
                         Rule.NO_LEFTOVERS,
                         "the log of group %d on n%d has %d bytes",

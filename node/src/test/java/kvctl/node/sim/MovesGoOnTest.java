@@ -13,7 +13,7 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.node.core.PendingRequest;
 import kvctl.node.kv.ShardState.Status;
-import kvctl.node.migration.Pace;
+import kvctl.node.migration.MigrationLimits;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Request;
@@ -253,7 +253,7 @@ class MovesGoOnTest {
                 5_000,
                 16 << 20,
                 List.of(new Topology.Group(1, "g1", List.of(4)), new Topology.Group(2, "g2", List.of(5))));
-        Pace pace = new Pace(2, 1 << 10, 4, 10, 20);
+        MigrationLimits pace = new MigrationLimits(2, 1 << 10, 4, 10, 20);
         KvCluster cluster = new KvCluster(new Simulation(5), topology, pace, false).startAll();
         Load load = load(cluster, 4, 100).start();
         Puts puts = new Puts(cluster.server(4));
@@ -267,7 +267,7 @@ class MovesGoOnTest {
     }
 
     /** Distinct keys, put past the client. */
-    private static final class Puts implements PendingRequest.Door {
+    private static final class Puts implements PendingRequest.ResponseSink {
         private final SimServer leader;
         private int sent;
         private int done;

@@ -15,7 +15,7 @@ import kvctl.cluster.local.StageDir;
 import kvctl.cluster.process.Fleet;
 import kvctl.cluster.process.NodeWatch;
 import kvctl.cluster.process.Started;
-import kvctl.node.external.Remark;
+import kvctl.node.external.ProgramDiagnostic;
 import kvctl.node.topology.Topology;
 import kvctl.text.Durations;
 
@@ -71,7 +71,7 @@ final class Foreground {
         try {
             long toldMs = System.currentTimeMillis();
             while (!interrupts.await(STEP_MS)) {
-                for (Remark remark : StageDir.of(plan.dir()).remarks(toldMs + 1)) {
+                for (ProgramDiagnostic remark : StageDir.of(plan.dir()).remarks(toldMs + 1)) {
                     shell.note(remark.told());
                     toldMs = remark.atMs();
                 }

@@ -16,7 +16,7 @@ import kvctl.cluster.local.StageDir;
 import kvctl.cluster.process.Leftover;
 import kvctl.cluster.process.PortHolder;
 import kvctl.cluster.view.Poll;
-import kvctl.node.auth.Exposure;
+import kvctl.node.auth.BindSafetyCheck;
 import kvctl.node.topology.Program;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
@@ -194,7 +194,7 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
     }
 
     public static void checkFree(ClusterDir dir, Topology topology, Topology.Node node, Launch launch) {
-        String exposed = launch.insecure() ? null : Exposure.problem(topology, node);
+        String exposed = launch.insecure() ? null : BindSafetyCheck.problem(topology, node);
         if (exposed != null) {
             throw new UserException(ExitCode.CONFIG, exposed, null);
         }

@@ -3,8 +3,8 @@ package kvctl.cli.command.node;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.shell.Shell;
+import kvctl.node.NodeArguments;
 import kvctl.node.NodeMain;
-import kvctl.node.Orders;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -103,12 +103,12 @@ public final class NodeRunCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Orders.Secrets secrets = new Orders.Secrets(
+        NodeArguments.Secrets secrets = new NodeArguments.Secrets(
                 path(tokens, "KVCTL_TOKENS"),
                 path(shell.settings().access().tls(), "KVCTL_TLS"),
                 secret("KVCTL_ADMIN_TOKEN"),
                 secret("KVCTL_DATA_TOKEN"));
-        return NodeMain.run(new Orders(
+        return NodeMain.run(new NodeArguments(
                 needed(topology, "KVCTL_TOPOLOGY", "--topology FILE"),
                 needed(node, "KVCTL_NODE", "--node NAME"),
                 Path.of(needed(data, "KVCTL_DATA", "--data DIR")),

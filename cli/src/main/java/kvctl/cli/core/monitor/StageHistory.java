@@ -13,7 +13,7 @@ import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.StageDir;
 import kvctl.node.external.LoggedMessage;
-import kvctl.node.external.Remark;
+import kvctl.node.external.ProgramDiagnostic;
 import kvctl.text.UserException;
 
 /** What has happened in a cluster of programs, by its files alone: no node has to run. */
@@ -37,7 +37,7 @@ public record StageHistory(ClusterDir dir) {
     /** The oldest first. */
     public List<Mark> marks() {
         List<Mark> marks = new ArrayList<>();
-        for (Remark remark : Remark.read(StageDir.of(dir).root())) {
+        for (ProgramDiagnostic remark : ProgramDiagnostic.read(StageDir.of(dir).root())) {
             marks.add(new Mark(endOf(remark.atMs()), remark.text(), true)); // Behind the message that led to it.
         }
         for (String node : nodes()) {

@@ -9,7 +9,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import kvctl.cluster.local.StageDir;
 import kvctl.node.external.LoggedMessage;
-import kvctl.node.external.Remark;
+import kvctl.node.external.ProgramDiagnostic;
 
 /** Follows the message log of a cluster of programs, and makes as little of it as a page can draw. */
 final class TrafficWatch {
@@ -62,8 +62,8 @@ final class TrafficWatch {
         byType.merge(byType.size() < TYPES_MOST || byType.containsKey(type) ? type : "others", count, Integer::sum);
     }
 
-    private static Traffic.Wrong wrong(Remark remark) {
+    private static Traffic.Wrong wrong(ProgramDiagnostic remark) {
         String kind = remark.kind().name().toLowerCase(Locale.ROOT);
-        return new Traffic.Wrong(remark.atMs(), Remark.timeOfDay(remark.atMs()), kind, remark.text());
+        return new Traffic.Wrong(remark.atMs(), ProgramDiagnostic.timeOfDay(remark.atMs()), kind, remark.text());
     }
 }

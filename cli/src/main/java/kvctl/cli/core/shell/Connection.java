@@ -24,7 +24,7 @@ import kvctl.cluster.local.StageDir;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Walls;
-import kvctl.node.external.Remark;
+import kvctl.node.external.ProgramDiagnostic;
 import kvctl.protocol.Change;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.KeyEvent;
@@ -399,7 +399,7 @@ public final class Connection implements AutoCloseable {
         return !StageDir.isIn(target.dir())
                 ? ""
                 : StageDir.of(target.dir()).remarks(System.currentTimeMillis() - REMARKS_MS).stream()
-                        .map(Remark::told)
+                        .map(ProgramDiagnostic::told)
                         .collect(Collectors.joining("\n"));
     }
 

@@ -8,8 +8,8 @@ import java.util.Map;
 import kvctl.cli.core.monitor.LiveCluster.Happened;
 import kvctl.cli.core.monitor.Moment;
 import kvctl.cluster.SlowMotion;
-import kvctl.node.core.Sights;
-import kvctl.node.loop.Diary;
+import kvctl.node.core.ReplicaDiagnostics;
+import kvctl.node.loop.NodeEventLog;
 import kvctl.protocol.EntryText;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
@@ -48,7 +48,7 @@ final class VirtualGroup {
     /** One node, and what was last seen of it. */
     private final class Watched {
         final SimNode node;
-        final Diary diary = new Diary(VirtualGroup.this::nowMs);
+        final NodeEventLog diary = new NodeEventLog(VirtualGroup.this::nowMs);
         long told;
         RaftStatus status;
         NodeSight sight;
@@ -72,7 +72,8 @@ final class VirtualGroup {
             if (node.runs()) {
                 RaftStatus now = node.status(GROUP);
                 long writes = node.machine(GROUP).state().commands();
-                NodeSight.Replica replica = Sights.of(node.replicas(), now, node.nowMs(), 0, writes, peer -> true);
+                NodeSight.Replica replica =
+                        ReplicaDiagnostics.of(node.replicas(), now, node.nowMs(), 0, writes, peer -> true);
                 sight = new NodeSight(node.nodeId(), nowMs(), List.of(replica), List.of());
                 entries = node.replicas().lastEntries(GROUP, ENTRIES).stream()
                         .map(entry -> new EntryText(GROUP, entry.index(), entry.term(), VirtualClient.text(entry)))

@@ -10,7 +10,7 @@ import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.LoggedMessage.Fate;
-import kvctl.node.external.Remark;
+import kvctl.node.external.ProgramDiagnostic;
 
 /** Messages as a sequence diagram for a terminal: a line for each, with its arrow between the columns of sender and receiver. */
 final class MessageDrawing {
@@ -116,7 +116,7 @@ final class MessageDrawing {
     private String time(long atUs) {
         if (atUs / 1000 != shownMs) {
             shownMs = atUs / 1000;
-            shownTime = console.paint(Ink.DIM, Remark.timeOfDay(shownMs));
+            shownTime = console.paint(Ink.DIM, ProgramDiagnostic.timeOfDay(shownMs));
         }
         return shownTime;
     }

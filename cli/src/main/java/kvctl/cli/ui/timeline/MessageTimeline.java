@@ -18,7 +18,7 @@ import kvctl.cli.core.shell.Target;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.StageDir;
 import kvctl.node.external.LoggedMessage;
-import kvctl.node.external.Remark;
+import kvctl.node.external.ProgramDiagnostic;
 import kvctl.text.UserException;
 
 /** One run of {@code timeline --messages}. It reads files and asks no node. */
@@ -151,7 +151,8 @@ final class MessageTimeline {
         shell.note(
                 first == null || last == null
                         ? "No message has been logged yet."
-                        : "No message matches. The log goes from " + Remark.timeOfDay(first.loggedUs() / 1000) + " to "
-                                + Remark.timeOfDay(last.loggedUs() / 1000) + ".");
+                        : "No message matches. The log goes from "
+                                + ProgramDiagnostic.timeOfDay(first.loggedUs() / 1000) + " to "
+                                + ProgramDiagnostic.timeOfDay(last.loggedUs() / 1000) + ".");
     }
 }

@@ -23,7 +23,7 @@ import kvctl.cli.core.output.Json;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.StageDir;
 import kvctl.node.external.LoggedMessage;
-import kvctl.node.external.Remark;
+import kvctl.node.external.ProgramDiagnostic;
 import kvctl.text.UserException;
 
 /** Gives the page the few rows of its sequence diagram that it has room for, so that it is as quick with any number of messages. */
@@ -86,7 +86,12 @@ final class MessageWindow {
         before.sort(Comparator.comparingLong(Row::atUs));
         after.sort(Comparator.comparingLong(Row::atUs));
 
-        Json json = new Json().open('{').name("at").number(atUs).name("time").text(Remark.timeOfDay(atUs / 1000));
+        Json json = new Json()
+                .open('{')
+                .name("at")
+                .number(atUs)
+                .name("time")
+                .text(ProgramDiagnostic.timeOfDay(atUs / 1000));
         LoggedMessage first = files.first();
         LoggedMessage last = files.last();
         json.name("first").number(first == null ? atUs : first.loggedUs());
@@ -128,7 +133,7 @@ final class MessageWindow {
     }
 
     private static void row(Json json, List<String> nodes, Row row) {
-        json.open('{').name("at").number(row.atUs()).name("time").text(Remark.timeOfDay(row.atUs() / 1000));
+        json.open('{').name("at").number(row.atUs()).name("time").text(ProgramDiagnostic.timeOfDay(row.atUs() / 1000));
         LoggedMessage message = row.message();
         if (message == null) {
             json.name("text")

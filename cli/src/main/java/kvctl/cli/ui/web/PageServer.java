@@ -21,7 +21,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import kvctl.cli.core.monitor.Viewers;
-import kvctl.node.http.PictureFile;
+import kvctl.node.http.StaticAsset;
 
 /** Serves the page: its files, what happens as server-sent events, and to its owner what is to be run. */
 final class PageServer implements AutoCloseable {
@@ -139,7 +139,7 @@ final class PageServer implements AutoCloseable {
 
     private void answer(HttpExchange exchange, String path) throws IOException {
         String method = exchange.getRequestMethod();
-        PictureFile file = method.equals("GET") ? file(path) : null;
+        StaticAsset file = method.equals("GET") ? file(path) : null;
         if (viewers == null) {
             exchange.getResponseHeaders()
                     .set("Content-Security-Policy", "frame-ancestors 'none'"); // The file has the rest.
@@ -156,13 +156,13 @@ final class PageServer implements AutoCloseable {
     }
 
     /** Null if there is none. The script of guests is the one that only shows. */
-    private PictureFile file(String path) throws IOException {
+    private StaticAsset file(String path) throws IOException {
         String name = path.isEmpty() ? "picture.html" : path.equals("ui.js") && isForGuests() ? "feed.js" : path;
         if (!FILES.contains(name)) {
-            return PictureFile.find(name);
+            return StaticAsset.find(name);
         }
         String type = name.endsWith(".js") ? "text/javascript" : name.endsWith(".css") ? "text/css" : "text/html";
-        return new PictureFile(type, resource(name));
+        return new StaticAsset(type, resource(name));
     }
 
     private static byte[] resource(String name) throws IOException {

@@ -25,7 +25,7 @@ import kvctl.cli.verify.workload.Judge;
 import kvctl.cli.verify.workload.Subject;
 import kvctl.cli.verify.workload.Timeline;
 import kvctl.client.Reads;
-import kvctl.node.external.Remark;
+import kvctl.node.external.ProgramDiagnostic;
 import kvctl.protocol.Ack;
 import kvctl.text.Bytes;
 import kvctl.text.Durations;
@@ -179,7 +179,7 @@ public final class CheckCommand implements Callable<Integer> {
             Ack ack,
             ProgramFindings findings) {
         /** Null: no program has broken a rule of Raft. */
-        Remark broken() {
+        ProgramDiagnostic broken() {
             return findings == null ? null : findings.broken();
         }
     }
@@ -217,7 +217,7 @@ public final class CheckCommand implements Callable<Integer> {
         MinimumLoad least = least(outcome, wanted);
         TxnCheck.Finding found = outcome.txns() == null ? null : TxnJudge.finding(outcome.txns(), least);
         Verdict verdict = found == null ? Judge.verdict(outcome.history(), least, wanted.reads()) : found.verdict();
-        Remark broken = wanted.broken();
+        ProgramDiagnostic broken = wanted.broken();
         verdict = wanted.findings() == null ? verdict : wanted.findings().over(verdict, broken);
         show(verdict, found, outcome.history(), outcome, wanted.seed(), (System.nanoTime() - fromNs) / 1_000_000);
         if (found != null && verdict.kind() == Verdict.Kind.UNKNOWN && outcome.lastFailure() != null) {

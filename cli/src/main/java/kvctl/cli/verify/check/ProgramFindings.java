@@ -21,7 +21,7 @@ import kvctl.cluster.local.Recorded;
 import kvctl.cluster.local.StageDir;
 import kvctl.cluster.process.ProgramCommand;
 import kvctl.node.external.LoggedMessage;
-import kvctl.node.external.Remark;
+import kvctl.node.external.ProgramDiagnostic;
 import kvctl.node.topology.Topology;
 
 /** What the stage has seen of somebody's own program during a check, beside what the clients saw. */
@@ -61,11 +61,11 @@ final class ProgramFindings {
     }
 
     /** The first break of a rule of Raft since the check began; null: there is none. */
-    Remark broken() {
-        return during(Remark.Kind.RAFT);
+    ProgramDiagnostic broken() {
+        return during(ProgramDiagnostic.Kind.RAFT);
     }
 
-    private Remark during(Remark.Kind kind) {
+    private ProgramDiagnostic during(ProgramDiagnostic.Kind kind) {
         return stage.remarks(startMs).stream()
                 .filter(remark -> remark.kind() == kind)
                 .findFirst()
@@ -73,8 +73,8 @@ final class ProgramFindings {
     }
 
     /** A broken rule convicts a program, even if no client has noticed yet; and one that has crashed is not acquitted. */
-    Verdict over(Verdict verdict, Remark broken) {
-        Remark worst = broken != null ? broken : during(Remark.Kind.END);
+    Verdict over(Verdict verdict, ProgramDiagnostic broken) {
+        ProgramDiagnostic worst = broken != null ? broken : during(ProgramDiagnostic.Kind.END);
         if (worst == null || verdict.kind() == Verdict.Kind.VIOLATED) {
             return verdict;
         }
@@ -83,7 +83,7 @@ final class ProgramFindings {
     }
 
     /** Says what else the programs did wrong, what the verdict is worth, and which messages led to a violation. */
-    void tell(Verdict verdict, Remark broken, Check.Outcome outcome) {
+    void tell(Verdict verdict, ProgramDiagnostic broken, Check.Outcome outcome) {
         Stream.concat(stage.remarks(0).stream(), stage.remarks(startMs).stream())
                 .distinct()
                 .filter(remark -> !remark.told().equals(verdict.reason()))
@@ -109,7 +109,7 @@ final class ProgramFindings {
     }
 
     /** A broken rule is nearer to the cause than the wrong answer that follows from it. */
-    private void showMessages(Verdict verdict, Remark broken) {
+    private void showMessages(Verdict verdict, ProgramDiagnostic broken) {
         try {
             if (broken != null) {
                 before(broken.node(), broken.atMs() * 1000 + 1000, List.of());
@@ -170,7 +170,7 @@ final class ProgramFindings {
             shell.note("The last messages of " + node + " until then:");
             last.forEach(message -> shell.note("  " + line(message)));
             shell.note("More of them: " + shell.kvctl() + " timeline --messages --until "
-                    + Remark.timeOfDay(untilUs / 1000));
+                    + ProgramDiagnostic.timeOfDay(untilUs / 1000));
         }
     }
 
@@ -184,7 +184,7 @@ final class ProgramFindings {
     private static String line(LoggedMessage message) {
         String fate = MessageText.isLost(message) ? message.fate().word() : "";
         String way = "%3s > %-3s %-7s %s ".formatted(message.from(), message.to(), fate, message.type());
-        return Remark.timeOfDay(message.loggedUs() / 1000) + "  "
+        return ProgramDiagnostic.timeOfDay(message.loggedUs() / 1000) + "  "
                 + TextWidth.cut(MessageText.shown(way) + MessageText.gist(message), LINE_COLUMNS);
     }
 

@@ -9,7 +9,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Stop;
 import kvctl.node.sim.ClusterRun;
 import kvctl.node.sim.ClusterSize;
-import kvctl.node.sim.Shortest;
+import kvctl.node.sim.ScheduleShrinker;
 import kvctl.sim.Outcome;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -209,7 +209,7 @@ public final class SimulateCommand implements Callable<Integer> {
                     progress.say(outcome.report());
                     if (shrink && result.shortest == null) {
                         long fromNs = System.nanoTime();
-                        result.shortest = Shortest.of(options, RUNS_MAX, stop::isAsked);
+                        result.shortest = ScheduleShrinker.of(options, RUNS_MAX, stop::isAsked);
                         progress.say(result.shortest.report());
                         shrinkingNs = System.nanoTime() - fromNs;
                     }

@@ -8,7 +8,7 @@ import kvctl.cli.core.output.Json;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.node.sim.Coverage;
-import kvctl.node.sim.Shortest;
+import kvctl.node.sim.ScheduleShrinker;
 import kvctl.sim.FaultSchedule;
 import kvctl.sim.Outcome;
 
@@ -17,7 +17,7 @@ final class SimulateResult {
     final Coverage coverage = new Coverage();
 
     /** Of the first seed that failed; null if none did, or nobody asked for it. */
-    Shortest shortest;
+    ScheduleShrinker shortest;
 
     private long seeds;
     private long failed;

@@ -8,7 +8,7 @@ import kvctl.cli.TestConsole;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
-import kvctl.node.sim.Shortest;
+import kvctl.node.sim.ScheduleShrinker;
 import kvctl.sim.Fault;
 import kvctl.sim.FaultSchedule;
 import kvctl.sim.Outcome;
@@ -21,8 +21,8 @@ final class ReleasedShrinkOutputTest {
         Outcome failure = new Outcome(1, null, new IllegalStateException("failed"), 1, 1, 1, List.of(), "", "");
         SimulateResult result = new SimulateResult();
         result.add(failure);
-        result.shortest =
-                new Shortest(List.of(new FaultSchedule.Row(1, Fault.Kind.KILL, "n1", 1, 1)), 1, 1, true, failure);
+        result.shortest = new ScheduleShrinker(
+                List.of(new FaultSchedule.Row(1, Fault.Kind.KILL, "n1", 1, 1)), 1, 1, true, failure);
         TestConsole console = new TestConsole();
 
         result.write(new Shell(console.console(), Settings.of(Map.of()).withFormat(Format.JSON)), 1, false);

@@ -32,7 +32,7 @@ public final class SimulatedCase {
         return run(Catalogue.find(List.of(name)).get(0), seed);
     }
 
-    /** @throws Failed if the case finds something, and {@code Breach} if the simulator does */
+    /** @throws Failed if the case finds something, and {@code RuleViolation} if the simulator does */
     static long run(Scenario scenario, long seed) {
         int servers = scenario.needs().servers();
         boolean moves = scenario.needs().powers().contains(Needs.Power.MOVES);

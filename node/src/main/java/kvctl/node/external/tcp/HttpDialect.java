@@ -12,7 +12,7 @@ import io.netty.handler.codec.http.HttpObjectAggregator;
 import io.netty.handler.codec.http.HttpVersion;
 import java.net.InetSocketAddress;
 import java.util.HexFormat;
-import kvctl.node.external.Conduct.Answers;
+import kvctl.node.external.ProgramDriver.Answers;
 import kvctl.node.topology.HttpPaths;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Op;

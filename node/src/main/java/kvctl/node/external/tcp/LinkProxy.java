@@ -23,15 +23,15 @@ import java.util.function.Consumer;
  * it would be without a proxy. For the stage's thread.
  */
 final class LinkProxy {
-    /** With {@link Flow#WINDOW_BYTES} it bounds the memory of a link; more connections wait until they are accepted. */
+    /** With {@link ProxyStream#WINDOW_BYTES} it bounds the memory of a link; more connections wait until they are accepted. */
     private static final int CONNECTIONS = 256;
 
     private final EventLoop loop;
     private final InetSocketAddress address;
-    private final Direction forth;
-    private final Direction back;
+    private final LinkShaper forth;
+    private final LinkShaper back;
     private final Consumer<Throwable> cannotListen;
-    private final Set<Flow> flows = new HashSet<>();
+    private final Set<ProxyStream> flows = new HashSet<>();
 
     /** Connections that were opened during a cut. The system has accepted them, but the other program never hears of them. */
     private final Set<SocketChannel> stranded = new HashSet<>();
@@ -46,8 +46,8 @@ final class LinkProxy {
     LinkProxy(
             EventLoop loop,
             InetSocketAddress address,
-            Direction forth,
-            Direction back,
+            LinkShaper forth,
+            LinkShaper back,
             Consumer<Throwable> cannotListen) {
         this.loop = loop;
         this.address = address;
@@ -70,7 +70,7 @@ final class LinkProxy {
 
     /** Its directions have been refreshed. */
     void obey() {
-        List.copyOf(flows).forEach(Flow::obey);
+        List.copyOf(flows).forEach(ProxyStream::obey);
         if (!isCut()) {
             List.copyOf(stranded).forEach(LinkProxy::reset);
         }
@@ -115,8 +115,8 @@ final class LinkProxy {
 
     private void connect(SocketChannel caller) {
         SocketChannel callee = new NioSocketChannel();
-        Flow requests = new Flow(forth);
-        Flow replies = new Flow(back);
+        ProxyStream requests = new ProxyStream(forth);
+        ProxyStream replies = new ProxyStream(back);
         loop.register(callee);
         requests.join(caller, replies);
         replies.join(callee, requests);

@@ -17,7 +17,7 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
-import kvctl.node.external.Conduct.Answers;
+import kvctl.node.external.ProgramDriver.Answers;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;

@@ -11,7 +11,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 
 /**
- * Rows of a backup as they stand in the log. Bytes: op (1), shard (varint), tag as {@link Once} has it, version and stamp (varints),
+ * Rows of a backup as they stand in the log. Bytes: op (1), shard (varint), tag as {@link DeduplicatedCommand} has it, version and stamp (varints),
  * then up to the end key, value (each with its length as a varint), version and time to live (varints) of each row. There is room for
  * more codes of {@link MoveCommand} before these.
  *
@@ -20,7 +20,7 @@ import kvctl.protocol.Shards;
  */
 public record RestoreCommand(
         int shardId, Request.Tag tag, long version, long stampMs, List<Response.Row> rows, boolean keepsVersions)
-        implements Once {
+        implements DeduplicatedCommand {
     private static final int LEGACY_CODE = 32;
     private static final int LEGACY_CODE_WITH_TTLS = 34;
     private static final int CODE = 36;
@@ -37,10 +37,11 @@ public record RestoreCommand(
      * @throws IllegalArgumentException with a line for the user if a row can't be in that shard; nothing was written
      */
     public static byte[] encode(Request.Restore restore, int shards, long stampMs) {
-        String problem =
-                Once.isSane(restore.tag()) && restore.version() >= 0 && restore.version() <= Limits.RESTORED_VERSION_MAX
-                        ? null
-                        : "its tag or version makes no sense";
+        String problem = DeduplicatedCommand.isSane(restore.tag())
+                        && restore.version() >= 0
+                        && restore.version() <= Limits.RESTORED_VERSION_MAX
+                ? null
+                : "its tag or version makes no sense";
         long bytes = 0;
         for (Response.Row row : restore.rows()) {
             problem = problem == null ? problem(restore, row, shards) : problem;
@@ -55,7 +56,7 @@ public record RestoreCommand(
         BytesWriter out = new BytesWriter((int) bytes + 60);
         out.u8(CODE);
         out.varint(restore.shardId());
-        Once.writeTag(out, restore.tag());
+        DeduplicatedCommand.writeTag(out, restore.tag());
         out.varint(restore.version());
         out.varint(stampMs);
         for (Response.Row row : restore.rows()) {
@@ -82,7 +83,7 @@ public record RestoreCommand(
         try {
             BytesReader in = new BytesReader(bytes, 1, bytes.length);
             int shardId = in.varint(Limits.SHARDS_MAX - 1);
-            Request.Tag tag = Once.readTag(in);
+            Request.Tag tag = DeduplicatedCommand.readTag(in);
             long version = in.varint();
             boolean withTtls = bytes[0] != LEGACY_CODE;
             long stampMs = withTtls ? in.varint() : 0;

@@ -9,12 +9,12 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Txn;
 
 /**
- * A transaction as it stands in the log. Bytes: op (1), shard (varint), tag as {@link Once} has it, stamp (varint), then what
+ * A transaction as it stands in the log. Bytes: op (1), shard (varint), tag as {@link DeduplicatedCommand} has it, stamp (varint), then what
  * {@link Txn#write} writes.
  *
  * @param stampMs the shard's time when the leader proposed it
  */
-public record TxnCommand(int shardId, Request.Tag tag, long stampMs, Txn txn) implements Once {
+public record TxnCommand(int shardId, Request.Tag tag, long stampMs, Txn txn) implements DeduplicatedCommand {
     private static final int CODE = 33;
 
     public static boolean is(byte[] bytes) {
@@ -23,13 +23,13 @@ public record TxnCommand(int shardId, Request.Tag tag, long stampMs, Txn txn) im
 
     /** @throws IllegalArgumentException with a line for the user if its tag makes no sense */
     public byte[] encode() {
-        if (!Once.isSane(tag)) {
+        if (!DeduplicatedCommand.isSane(tag)) {
             throw new IllegalArgumentException("The transaction's tag makes no sense: " + tag + ".");
         }
         BytesWriter out = new BytesWriter(60 + (int) txn.bytes());
         out.u8(CODE);
         out.varint(shardId);
-        Once.writeTag(out, tag);
+        DeduplicatedCommand.writeTag(out, tag);
         out.varint(stampMs);
         txn.write(out);
         return out.toBytes();
@@ -39,8 +39,8 @@ public record TxnCommand(int shardId, Request.Tag tag, long stampMs, Txn txn) im
     public static TxnCommand decode(byte[] bytes) {
         try {
             BytesReader in = new BytesReader(bytes, 1, bytes.length);
-            TxnCommand command =
-                    new TxnCommand(in.varint(Limits.SHARDS_MAX - 1), Once.readTag(in), in.varint(), Txn.read(in));
+            TxnCommand command = new TxnCommand(
+                    in.varint(Limits.SHARDS_MAX - 1), DeduplicatedCommand.readTag(in), in.varint(), Txn.read(in));
             in.end();
             return command;
         } catch (ProtocolException e) {

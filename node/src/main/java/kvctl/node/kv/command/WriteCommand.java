@@ -11,10 +11,10 @@ import kvctl.protocol.Request;
 /**
  * A write as it stands in the log.
  *
- * <p>Bytes: {@link Op#logCode} (1), shard (varint), tag as {@link Once} has it, key (length as varint, bytes), the expected
+ * <p>Bytes: {@link Op#logCode} (1), shard (varint), tag as {@link DeduplicatedCommand} has it, key (length as varint, bytes), the expected
  * version if the op has one (varint), then the value up to the end. About 20 bytes beyond key and value.
  */
-public record WriteCommand(int shardId, Request.Write write) implements Once {
+public record WriteCommand(int shardId, Request.Write write) implements DeduplicatedCommand {
     /**
      * Makes the command of a request whose key and value are within the {@link Limits}.
      *
@@ -22,7 +22,7 @@ public record WriteCommand(int shardId, Request.Write write) implements Once {
      * @throws IllegalArgumentException with a line for the user if its tag makes no sense; nothing was written
      */
     public static byte[] encode(Request.Write write, int shardId) {
-        if (!Once.isSane(write.tag())) {
+        if (!DeduplicatedCommand.isSane(write.tag())) {
             throw new IllegalArgumentException("The write's tag makes no sense: " + write.tag() + ".");
         }
         Op op = write.op();
@@ -31,7 +31,7 @@ public record WriteCommand(int shardId, Request.Write write) implements Once {
         BytesWriter out = new BytesWriter(40 + key.length + value.length);
         out.u8(op.logCode());
         out.varint(shardId);
-        Once.writeTag(out, write.tag());
+        DeduplicatedCommand.writeTag(out, write.tag());
         out.bytes(key);
         if (op.hasVersion()) {
             out.varint(write.expectedVersion());
@@ -56,7 +56,7 @@ public record WriteCommand(int shardId, Request.Write write) implements Once {
             throw new ProtocolException("unknown operation " + code);
         }
         int shardId = in.varint(Limits.SHARDS_MAX - 1);
-        Request.Tag tag = Once.readTag(in);
+        Request.Tag tag = DeduplicatedCommand.readTag(in);
         byte[] key = in.bytes();
         long expectedVersion = op.hasVersion() ? in.varint() : 0;
         byte[] value = op.hasValue() ? in.raw(in.remaining()) : null;

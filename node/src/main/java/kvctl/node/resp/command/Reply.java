@@ -110,7 +110,7 @@ public interface Reply {
         return new Failure(message);
     }
 
-    static Reply wrongNumber(Verb verb) {
+    static Reply wrongNumber(RedisCommand verb) {
         return error("ERR wrong number of arguments for '" + verb.lower() + "' command");
     }
 

@@ -18,7 +18,7 @@ final class SetCommands {
         Options(byte[][] words) {
             int at = 3;
             while (at < words.length) {
-                String name = Verb.upper(words[at++]);
+                String name = RedisCommand.upper(words[at++]);
                 switch (name) {
                     case "GET" -> tellsOld = true;
                     case "NX" -> test(name, Condition.absent(words[1]));
@@ -30,7 +30,7 @@ final class SetCommands {
                         endName = only(endName, name);
                         end = word(words, at++);
                     }
-                    default -> throw new Mistake(Mistake.SYNTAX);
+                    default -> throw new RedisCommandException(RedisCommandException.SYNTAX);
                 }
             }
         }
@@ -42,25 +42,25 @@ final class SetCommands {
 
         private static String only(String before, String name) {
             if (before != null && !before.equals(name)) {
-                throw new Mistake(Mistake.SYNTAX);
+                throw new RedisCommandException(RedisCommandException.SYNTAX);
             }
             return name;
         }
 
         private static byte[] word(byte[][] words, int at) {
             if (at == words.length) {
-                throw new Mistake(Mistake.SYNTAX);
+                throw new RedisCommandException(RedisCommandException.SYNTAX);
             }
             return words[at];
         }
     }
 
-    static Reply set(byte[][] words, Draft draft) {
+    static Reply set(byte[][] words, OptimisticTxn draft) {
         byte[] key = words[1];
         Options options = new Options(words);
         long ttlMs = options.endName == null ? 0 : Txn.KEEP_TTL;
         if (options.end != null) {
-            ttlMs = Ends.Unit.valueOf(options.endName).positiveMs(Verb.SET, options.end, draft);
+            ttlMs = ExpiryCommands.Unit.valueOf(options.endName).positiveMs(RedisCommand.SET, options.end, draft);
         }
         Reply old = options.tellsOld ? Reply.bulk(draft.value(key)) : null;
         if (options.test != null && !draft.holds(options.test)) {
@@ -74,25 +74,25 @@ final class SetCommands {
         return old == null ? Reply.OK : old;
     }
 
-    static Reply setFor(Ends.Unit unit, Verb verb, byte[][] words, Draft draft) {
+    static Reply setFor(ExpiryCommands.Unit unit, RedisCommand verb, byte[][] words, OptimisticTxn draft) {
         draft.put(words[1], words[3], unit.positiveMs(verb, words[2], draft));
         return Reply.OK;
     }
 
-    static Reply swap(byte[][] words, Draft draft) {
+    static Reply swap(byte[][] words, OptimisticTxn draft) {
         byte[] old = draft.value(words[1]);
         draft.put(words[1], words[2], 0);
         return Reply.bulk(old);
     }
 
-    static Reply setAll(byte[][] words, Draft draft) {
+    static Reply setAll(byte[][] words, OptimisticTxn draft) {
         for (int i = 1; i < words.length; i += 2) {
             draft.put(words[i], words[i + 1], 0);
         }
         return Reply.OK;
     }
 
-    static Reply setAllIfAbsent(byte[][] words, Draft draft) {
+    static Reply setAllIfAbsent(byte[][] words, OptimisticTxn draft) {
         for (int i = 1; i < words.length; i += 2) {
             if (!draft.holds(Condition.absent(words[i]))) {
                 return Reply.flag(false);

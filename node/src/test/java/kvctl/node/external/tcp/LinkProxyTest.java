@@ -28,7 +28,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import kvctl.node.fault.FaultDoor;
+import kvctl.node.fault.FaultRequestHandler;
 import kvctl.node.fault.Faults;
 import kvctl.protocol.Fault;
 import kvctl.protocol.Request;
@@ -46,8 +46,8 @@ final class LinkProxyTest {
     private final EventLoopGroup threads = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
     private final EventLoop loop = threads.next();
     private final List<Faults> faults = List.of(Faults.ofStreams(1, 2), Faults.ofStreams(2, 2));
-    private final Direction forth = new Direction(1, 2, id -> faults.get(id - 1));
-    private final Direction back = new Direction(2, 1, id -> faults.get(id - 1));
+    private final LinkShaper forth = new LinkShaper(1, 2, id -> faults.get(id - 1));
+    private final LinkShaper back = new LinkShaper(2, 1, id -> faults.get(id - 1));
     private final List<Closeable> open = new ArrayList<>();
     private ServerSocket program;
     private InetSocketAddress address;
@@ -224,7 +224,7 @@ final class LinkProxyTest {
 
     private Response ask(Faults node, Request.OfFaults request) {
         CompletableFuture<Response> response = new CompletableFuture<>();
-        loop.execute(() -> new FaultDoor("n1", node).answer(request, response::complete));
+        loop.execute(() -> new FaultRequestHandler("n1", node).answer(request, response::complete));
         return response.join();
     }
 

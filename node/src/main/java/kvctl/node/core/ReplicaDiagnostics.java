@@ -1,0 +1,59 @@
+package kvctl.node.core;
+
+import java.util.function.Predicate;
+import kvctl.protocol.Limits;
+import kvctl.protocol.NodeSight;
+import kvctl.protocol.Role;
+import kvctl.raft.MultiRaft;
+import kvctl.raft.RaftStatus;
+
+/** A replica in the words of the protocol, for people who watch it. Stateless. */
+public final class ReplicaDiagnostics {
+    private ReplicaDiagnostics() {}
+
+    /**
+     * @param nowMs on the clock that the replica is given
+     * @param isAlive a follower has answered lately
+     */
+    public static NodeSight.Replica of(
+            MultiRaft turn,
+            RaftStatus status,
+            long nowMs,
+            long reads,
+            long writes,
+            Predicate<RaftStatus.Peer> isAlive) {
+        boolean leads = status.role() == RaftStatus.Role.LEADER;
+        return new NodeSight.Replica(
+                status.groupId(),
+                role(status).word(),
+                status.currentTerm(),
+                status.votedFor(),
+                status.leaderId(),
+                leads ? 0 : Math.max(0, status.electionDeadlineMs() - nowMs),
+                leads ? 0 : status.electionTimeoutMs(),
+                status.commitIndex(),
+                status.lastApplied(),
+                status.firstLogIndex(),
+                status.lastLogIndex(),
+                turn.stretches(status.groupId(), Limits.SIGHT_STRETCHES_MAX).stream()
+                        .map(each -> new NodeSight.Stretch(each.firstIndex(), each.term()))
+                        .toList(),
+                reads,
+                writes,
+                status.peers().stream()
+                        .map(peer -> new NodeSight.Peer(
+                                peer.nodeId(), peer.matchIndex(), peer.nextIndex(), isAlive.test(peer)))
+                        .toList());
+    }
+
+    static Role role(RaftStatus status) {
+        if (status.forgetful()) {
+            return Role.FORGETFUL;
+        } else if (status.contradictedBy() != 0) {
+            return Role.DIVERGED;
+        }
+        return status.members().votes(status.nodeId())
+                ? Role.valueOf(status.role().name())
+                : Role.LEARNER;
+    }
+}

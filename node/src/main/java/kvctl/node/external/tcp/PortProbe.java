@@ -1,0 +1,61 @@
+package kvctl.node.external.tcp;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetSocketAddress;
+import java.net.Proxy;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+import kvctl.protocol.PortOwner;
+
+/** Where a program listens. Both questions block for a moment. */
+final class PortProbe {
+    private static final int CONNECT_MS = 200;
+
+    private PortProbe() {}
+
+    static boolean accepts(InetSocketAddress address) {
+        try (Socket socket = new Socket(Proxy.NO_PROXY)) {
+            socket.connect(address, CONNECT_MS);
+            return socket.getLocalPort() != address.getPort(); // A socket can reach itself on a free port.
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    /** A port on which other machines reach the process or one that it has started; known on Linux only. */
+    static Optional<Integer> exposedPort(Process process, int ownPort) {
+        Map<String, Integer> exposed = PortOwner.exposed();
+        if (exposed.isEmpty() || exposed.containsValue(ownPort)) {
+            return exposed.isEmpty() ? Optional.empty() : Optional.of(ownPort);
+        }
+        return Stream.concat(Stream.of(process.toHandle()), process.descendants())
+                .flatMap(each -> openFiles(each.pid()).stream())
+                .filter(file -> file.startsWith("socket:["))
+                .map(socket -> exposed.get(socket.replaceAll("\\D", "")))
+                .filter(Objects::nonNull)
+                .findFirst();
+    }
+
+    private static List<String> openFiles(long pid) {
+        try (Stream<Path> links = Files.list(Path.of("/proc", Long.toString(pid), "fd"))) {
+            return links.map(PortProbe::target).toList();
+        } catch (IOException | UncheckedIOException e) {
+            return List.of(); // It has just ended.
+        }
+    }
+
+    private static String target(Path link) {
+        try {
+            return Files.readSymbolicLink(link).toString();
+        } catch (IOException e) {
+            return ""; // It has just been closed.
+        }
+    }
+}

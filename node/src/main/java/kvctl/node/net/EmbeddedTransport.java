@@ -1,0 +1,157 @@
+package kvctl.node.net;
+
+import io.netty.channel.EventLoop;
+import java.security.SecureRandom;
+import java.util.SplittableRandom;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+import kvctl.client.Transport;
+import kvctl.node.loop.RealClock;
+import kvctl.protocol.Hello;
+import kvctl.protocol.Tls;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The surroundings of the client inside a node: the node's event loop, on which its connections are, too. The node itself is
+ * reached by its inbox, without a socket; the others over connections like those of any client.
+ */
+final class EmbeddedTransport implements Transport {
+    private static final Logger LOG = LoggerFactory.getLogger(EmbeddedTransport.class);
+
+    private final EventLoop eventLoop;
+    private final Executor helper;
+    private final Server server;
+    private final Tls tls;
+    private final String ownAddress;
+    private final long maxLocalAnswerBytes;
+    private final RandomGenerator random = new SplittableRandom(new SecureRandom().nextLong());
+    private Runnable wake;
+    private Consumer<Throwable> broken;
+    private long wakeAtMs = Long.MAX_VALUE;
+    private long timerMs = Long.MAX_VALUE;
+    private ScheduledFuture<?> timer;
+    private volatile boolean stopped;
+
+    /**
+     * @param helper resolves host names, which may block
+     * @param tls of the connections to other nodes; null: they are not encrypted
+     * @param ownAddress what the shard map calls the node, {@code host:port}
+     * @param maxLocalAnswerBytes limit on this node's own answers that wait for the event loop; beyond it reads get BUSY
+     */
+    EmbeddedTransport(
+            EventLoop eventLoop, Executor helper, Server server, Tls tls, String ownAddress, long maxLocalAnswerBytes) {
+        this.eventLoop = eventLoop;
+        this.helper = helper;
+        this.server = server;
+        this.tls = tls;
+        this.ownAddress = ownAddress;
+        this.maxLocalAnswerBytes = maxLocalAnswerBytes;
+    }
+
+    @Override
+    public long nowMs() {
+        return RealClock.nowMs();
+    }
+
+    @Override
+    public long epochMs() {
+        return System.currentTimeMillis();
+    }
+
+    @Override
+    public RandomGenerator random() {
+        return random;
+    }
+
+    @Override
+    public void start(Runnable wakeUp, Consumer<Throwable> whenBroken) {
+        wake = wakeUp;
+        broken = whenBroken;
+    }
+
+    @Override
+    public boolean execute(Runnable task) {
+        if (stopped) {
+            return false;
+        }
+        try {
+            eventLoop.execute(() -> call(task));
+            return true;
+        } catch (RejectedExecutionException e) {
+            return false;
+        }
+    }
+
+    /** Runs a callback; the first that throws is the last but one. */
+    void call(Runnable callback) {
+        try {
+            callback.run();
+        } catch (RuntimeException | Error e) {
+            if (!stopped) {
+                stopped = true;
+                LOG.error("the client inside the node broke", e);
+                broken.accept(e);
+            }
+        }
+    }
+
+    /** So many answers wait to be read that there is no room for another value. */
+    boolean answersFull() {
+        return server.answersWait();
+    }
+
+    /** The client is closed, or broke. */
+    boolean isStopped() {
+        return stopped;
+    }
+
+    @Override
+    public boolean inLoop() {
+        return eventLoop.inEventLoop();
+    }
+
+    /** Has one timer, and sets it anew only for an earlier time: with each request the time moves on a little. */
+    @Override
+    public void wakeAt(long atMs) {
+        wakeAtMs = atMs;
+        if (atMs < timerMs) {
+            if (timer != null) {
+                timer.cancel(false);
+            }
+            timerMs = atMs;
+            timer = eventLoop.schedule(this::ring, Math.max(0, atMs - nowMs()), TimeUnit.MILLISECONDS);
+        }
+    }
+
+    private void ring() {
+        timerMs = Long.MAX_VALUE;
+        long dueMs = wakeAtMs;
+        if (stopped || dueMs == Long.MAX_VALUE) {
+            return;
+        }
+        if (dueMs > nowMs()) {
+            wakeAt(dueMs);
+        } else {
+            wakeAtMs = Long.MAX_VALUE;
+            call(wake);
+        }
+    }
+
+    @Override
+    public Link connect(String address, Supplier<Hello> hello, Listener listener) {
+        return address.equals(ownAddress)
+                ? new LoopbackLink(this, server, hello, listener, maxLocalAnswerBytes)
+                : new RemoteLink(this, hello, listener).to(address, tls, eventLoop, helper);
+    }
+
+    @Override
+    public void stop() {
+        stopped = true;
+    }
+}

@@ -1,0 +1,144 @@
+package kvctl.node.net;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import com.sun.management.UnixOperatingSystemMXBean;
+import java.io.IOException;
+import java.lang.management.GarbageCollectorMXBean;
+import java.lang.management.ManagementFactory;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import kvctl.protocol.FileFlaw;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.Tls;
+import kvctl.protocol.Vitals;
+import kvctl.text.AtomicFile;
+import kvctl.text.FileError;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * What a node takes of its machine, and when its data was last saved. The helper thread does the looking, so that neither the loop
+ * nor the sockets wait for a disk. For the event loop.
+ */
+public final class HostMetrics {
+    private static final Logger LOG = LoggerFactory.getLogger(HostMetrics.class);
+
+    /** A helper that takes longer waits for a disk or a name server. */
+    private static final long LOOK_MS = 2000;
+
+    private final Path dataDirectory;
+    private final Path backupFile;
+    private final Tls.Ends ends;
+    private final Executor helper;
+    private final Supplier<List<Vitals.Link>> links;
+    private volatile long backupMs;
+
+    // Those who ask while a task waits share it: clients can't fill the helper's queue.
+    private CompletableFuture<Costs> costs = CompletableFuture.completedFuture(null);
+    private CompletableFuture<List<FileFlaw>> flaws = CompletableFuture.completedFuture(null);
+    private CompletableFuture<Void> written = CompletableFuture.completedFuture(null);
+
+    /** The resources that the process has taken; 0 where the system does not tell. */
+    public record Costs(long processorMs, long collectorMs, long openFiles, long mostFiles) {
+        private static final Costs UNKNOWN = new Costs(0, 0, 0, 0);
+
+        private static Costs now() {
+            Duration processor =
+                    ProcessHandle.current().info().totalCpuDuration().orElse(Duration.ZERO);
+            long collectorMs = ManagementFactory.getGarbageCollectorMXBeans().stream()
+                    .mapToLong(GarbageCollectorMXBean::getCollectionTime)
+                    .filter(ms -> ms > 0)
+                    .sum();
+            return ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix
+                    ? new Costs(
+                            processor.toMillis(),
+                            collectorMs,
+                            Math.max(0, unix.getOpenFileDescriptorCount()),
+                            Math.max(0, unix.getMaxFileDescriptorCount()))
+                    : new Costs(processor.toMillis(), collectorMs, 0, 0);
+        }
+    }
+
+    /** @param tls null: connections are not encrypted */
+    public HostMetrics(Path dataDirectory, Tls tls, Executor helper, Supplier<List<Vitals.Link>> links) {
+        this.dataDirectory = dataDirectory;
+        this.backupFile = dataDirectory.resolve("last-backup");
+        this.ends = tls == null ? null : tls.ends();
+        this.helper = helper;
+        this.links = links;
+        try {
+            backupMs = Math.max(
+                    0, Long.parseLong(Files.readString(backupFile, US_ASCII).strip()));
+        } catch (IOException | NumberFormatException e) {
+            backupMs = 0; // There was none, or the next one writes the file again.
+        }
+    }
+
+    /** The time when the node was last told of a complete backup, ms since 1970; 0: never. */
+    public long backupMs() {
+        return backupMs;
+    }
+
+    /** The ends of the certificates that the node runs with; null without TLS. */
+    public Tls.Ends ends() {
+        return ends;
+    }
+
+    public List<Vitals.Link> links() {
+        return links.get();
+    }
+
+    /** Never fails, and takes at most {@value #LOOK_MS} ms. */
+    public CompletableFuture<Costs> costs() {
+        costs = costs.isDone() ? CompletableFuture.supplyAsync(Costs::now, helper) : costs;
+        return costs.exceptionally(untold -> Costs.UNKNOWN)
+                .completeOnTimeout(Costs.UNKNOWN, LOOK_MS, TimeUnit.MILLISECONDS);
+    }
+
+    /** Never fails, and takes at most {@value #LOOK_MS} ms. */
+    CompletableFuture<Response> answer(Request.OfMachine request) {
+        if (request instanceof Request.NoteBackup) {
+            backupMs = System.currentTimeMillis();
+            written = written.isDone() ? CompletableFuture.runAsync(this::writeBackupTime, helper) : written;
+            return written.<Response>handle((done, failure) -> new Response.Ok())
+                    .completeOnTimeout(new Response.Ok(), LOOK_MS, TimeUnit.MILLISECONDS);
+        }
+        flaws = flaws.isDone() ? CompletableFuture.supplyAsync(this::findFlaws, helper) : flaws;
+        Response busy = new Response.Refused(Response.Code.BUSY, "The node waits for its disk or a name server.", 0);
+        return flaws.thenCombine(costs(), this::vitals)
+                .exceptionally(failure -> busy)
+                .completeOnTimeout(busy, LOOK_MS, TimeUnit.MILLISECONDS);
+    }
+
+    /** A container has no other users, and its engine chooses the rights of a volume. */
+    private List<FileFlaw> findFlaws() {
+        boolean isContained = System.getenv("KUBERNETES_SERVICE_HOST") != null
+                || Files.exists(Path.of("/.dockerenv"))
+                || Files.exists(Path.of("/run/.containerenv"));
+        return FileFlaw.ofData(dataDirectory).stream()
+                .filter(flaw -> !(flaw.isOpen() && isContained))
+                .toList();
+    }
+
+    private Response vitals(List<FileFlaw> found, Costs taken) {
+        return new Response.VitalsReply(new Vitals(
+                System.currentTimeMillis(), taken.openFiles(), taken.mostFiles(), backupMs, ends, links(), found));
+    }
+
+    /** The file is not synced: after a power cut the backup looks older than it is, and that errs on the safe side. */
+    private void writeBackupTime() {
+        try {
+            AtomicFile.replace(backupFile, backupMs + "\n");
+        } catch (IOException e) {
+            LOG.warn("the time of the backup can't be kept in {}: {}", backupFile, FileError.why(e));
+        }
+    }
+}

@@ -1,0 +1,188 @@
+package kvctl.node.net;
+
+import io.netty.bootstrap.Bootstrap;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoop;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.channel.WriteBufferWaterMark;
+import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.handler.ssl.SslHandler;
+import java.net.ConnectException;
+import java.net.InetSocketAddress;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+import kvctl.client.Transport;
+import kvctl.node.core.PendingRequest;
+import kvctl.protocol.BytesWriter;
+import kvctl.protocol.Frame;
+import kvctl.protocol.FrameDecoder;
+import kvctl.protocol.FrameEncoder;
+import kvctl.protocol.Frames;
+import kvctl.protocol.Hello;
+import kvctl.protocol.HelloReply;
+import kvctl.protocol.Response;
+import kvctl.protocol.Tls;
+
+/** A connection of the client inside a node to another node. Event loop only. */
+final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Transport.Link {
+    private static final WriteBufferWaterMark MARKS = new WriteBufferWaterMark(4 << 20, 8 << 20);
+    private static final int TIMEOUT_MS = 2000;
+
+    private final EmbeddedTransport transport;
+    private final Supplier<Hello> hello;
+    private final Transport.Listener listener;
+    private Channel channel;
+    private BytesWriter out = new BytesWriter();
+    private boolean welcome;
+    private boolean closed;
+    private String lastWords = "closed the connection";
+    private Transport.Closed kind = Transport.Closed.LOST;
+
+    RemoteLink(EmbeddedTransport transport, Supplier<Hello> hello, Transport.Listener listener) {
+        this.transport = transport;
+        this.hello = hello;
+        this.listener = listener;
+    }
+
+    /**
+     * Begins to connect.
+     *
+     * @param address {@code host:port}
+     * @param tls null: not encrypted
+     * @param helper resolves host names, which may block
+     */
+    RemoteLink to(String address, Tls tls, EventLoop eventLoop, Executor helper) {
+        helper.execute(() -> {
+            int colon = address.lastIndexOf(':');
+            int port = Integer.parseInt(address.substring(colon + 1));
+            InetSocketAddress found = new InetSocketAddress(address.substring(0, colon), port);
+            transport.execute(() -> connect(eventLoop, found, tls));
+        });
+        return this;
+    }
+
+    private void connect(EventLoop eventLoop, InetSocketAddress address, Tls tls) {
+        if (address.isUnresolved()) {
+            kind = Transport.Closed.REFUSED;
+            lastWords = "has an unknown host name";
+            end();
+            return;
+        }
+        new Bootstrap()
+                .group(eventLoop)
+                .channel(NioSocketChannel.class)
+                .option(ChannelOption.ALLOCATOR, Server.ALLOCATOR)
+                .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, TIMEOUT_MS)
+                .option(ChannelOption.TCP_NODELAY, true)
+                .option(ChannelOption.WRITE_BUFFER_WATER_MARK, MARKS)
+                .handler(new ChannelInitializer<Channel>() {
+                    @Override
+                    protected void initChannel(Channel made) {
+                        if (tls != null) {
+                            String host = address.getHostString();
+                            made.pipeline().addLast(new SslHandler(tls.dialling(host, address.getPort())));
+                        }
+                        made.pipeline().addLast(new FrameDecoder(TIMEOUT_MS), new FrameEncoder(), RemoteLink.this);
+                    }
+                })
+                .connect(address)
+                .addListener(done -> {
+                    if (!done.isSuccess()) {
+                        boolean refused = done.cause() instanceof ConnectException;
+                        kind = refused ? Transport.Closed.REFUSED : Transport.Closed.LOST;
+                        lastWords = refused
+                                ? "refused the connection"
+                                : "can't be connected to (" + done.cause().getMessage() + ")";
+                        transport.execute(this::end);
+                    }
+                });
+    }
+
+    @Override
+    public void channelActive(ChannelHandlerContext ctx) {
+        channel = ctx.channel();
+        if (closed) {
+            ctx.close();
+        } else {
+            ctx.writeAndFlush(hello.get());
+        }
+    }
+
+    @Override
+    public boolean send(Frame.Ask ask) {
+        if (closed || !channel.isWritable() || out.size() > MARKS.high()) {
+            return false;
+        }
+        int before = out.size();
+        try {
+            Frames.write(out, ask);
+        } catch (IllegalArgumentException tooLong) {
+            out.truncate(before);
+            return false;
+        }
+        if (before == 0) {
+            channel.eventLoop().execute(this::flush); // Behind all that are sent now: one write for them.
+        }
+        return true;
+    }
+
+    private void flush() {
+        channel.writeAndFlush(out);
+        out = new BytesWriter();
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        if (channel != null) {
+            channel.close();
+        }
+    }
+
+    @Override
+    protected void channelRead0(ChannelHandlerContext ctx, Frame frame) {
+        if (closed) {
+            return;
+        }
+        if (frame instanceof Frame.Answer answer && welcome) {
+            transport.call(() -> listener.answered(answer.correlationId(), kept(answer.response())));
+        } else if (frame instanceof HelloReply.Accepted accepted && !welcome) {
+            welcome = true;
+            ctx.pipeline().get(FrameDecoder.class).helloDone();
+            transport.call(() -> listener.opened(accepted));
+        } else {
+            lastWords = frame instanceof HelloReply.Refused refused
+                    ? "refused the hello: " + refused.message()
+                    : frame instanceof Frame.Failure failure
+                            ? "closed the connection: " + failure.message()
+                            : "sent what is no answer";
+            ctx.close();
+        }
+    }
+
+    /** The same, or the refusal that this node gives when its answers are not read (HAZARDS A1). */
+    private Response kept(Response response) {
+        return LoopbackLink.payloadBytes(response) > 0 && transport.answersFull() ? PendingRequest.DOOR_FULL : response;
+    }
+
+    @Override
+    public void channelInactive(ChannelHandlerContext ctx) {
+        end();
+    }
+
+    @Override
+    public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+        lastWords = "lost the connection (" + cause.getMessage() + ")";
+        ctx.close();
+    }
+
+    private void end() {
+        if (!closed) {
+            closed = true;
+            transport.call(() -> listener.closed(kind, lastWords));
+        }
+    }
+}

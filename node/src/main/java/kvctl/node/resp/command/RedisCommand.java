@@ -1,0 +1,188 @@
+package kvctl.node.resp.command;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+
+/** The commands, as {@code COMMAND} tells them. */
+public enum RedisCommand {
+    GET(2, 1, 1, Kind.READ, "string", "Returns the value of a key."),
+    SET(-3, 1, 1, Kind.WRITE, "string", "Sets the value of a key; NX, XX, IFEQ, IFNE, GET, EX, PX, KEEPTTL."),
+    SETEX(4, 1, 1, Kind.WRITE, "string", "Sets a key that ends after so many seconds."),
+    PSETEX(4, 1, 1, Kind.WRITE, "string", "Sets a key that ends after so many milliseconds."),
+    GETEX(-2, 1, 1, Kind.WRITE, "string", "Returns a value and sets its end; EX, PX, EXAT, PXAT, PERSIST."),
+    APPEND(3, 1, 1, Kind.WRITE, "string", "Adds to the end of a value; returns the new length."),
+    STRLEN(2, 1, 1, Kind.READ, "string", "Returns the length of a value."),
+    GETRANGE(4, 1, 1, Kind.READ, "string", "Returns a part of a value; negative positions count from the end."),
+    SUBSTR(4, 1, 1, Kind.READ, "string", "The same as GETRANGE."),
+    SETRANGE(4, 1, 1, Kind.WRITE, "string", "Overwrites a part of a value; returns the length."),
+    LCS(-3, 2, 1, Kind.READ, "string", "Returns the longest common subsequence of two values; LEN, IDX."),
+    GETBIT(3, 1, 1, Kind.READ, "bitmap", "Returns one bit of a value."),
+    SETBIT(4, 1, 1, Kind.WRITE, "bitmap", "Sets one bit of a value; returns the old one."),
+    SETNX(3, 1, 1, Kind.WRITE, "string", "Sets the value of a key if it does not exist."),
+    GETSET(3, 1, 1, Kind.WRITE, "string", "Sets the value of a key; returns the old one."),
+    GETDEL(2, 1, 1, Kind.WRITE, "string", "Deletes a key; returns its value."),
+    INCR(2, 1, 1, Kind.WRITE, "string", "Adds one to a number."),
+    DECR(2, 1, 1, Kind.WRITE, "string", "Subtracts one from a number."),
+    INCRBY(3, 1, 1, Kind.WRITE, "string", "Adds to a number."),
+    DECRBY(3, 1, 1, Kind.WRITE, "string", "Subtracts from a number."),
+    INCRBYFLOAT(3, 1, 1, Kind.WRITE, "string", "Adds to a number that can have decimals."),
+    MGET(-2, -1, 1, Kind.READ, "string", "Returns the values of several keys, each read on its own."),
+    MSET(-3, -1, 2, Kind.WRITE, "string", "Sets several keys: at once if they share a shard, else each on its own."),
+    MSETNX(-3, -1, 2, Kind.WRITE, "string", "Sets several keys of one shard if none of them exists."),
+    DELEX(-2, 1, 1, Kind.WRITE, "string", "Deletes a key if it has a value (IFEQ), or another one (IFNE)."),
+    DELIFEQ(3, 1, 1, Kind.WRITE, "string", "Deletes a key if it has this value."),
+    DEL(-2, -1, 1, Kind.WRITE, "generic", "Deletes keys."),
+    UNLINK(-2, -1, 1, Kind.WRITE, "generic", "Deletes keys."),
+    EXISTS(-2, -1, 1, Kind.READ, "generic", "Returns how many of the keys exist."),
+    TOUCH(-2, -1, 1, Kind.READ, "generic", "The same as EXISTS."),
+    TYPE(2, 1, 1, Kind.READ, "generic", "Returns string, or none if there is no such key."),
+    RENAME(3, 2, 1, Kind.WRITE, "generic", "Gives a key another name in the same shard."),
+    RENAMENX(3, 2, 1, Kind.WRITE, "generic", "The same as RENAME, if no key has the new name."),
+    COPY(-3, 2, 1, Kind.WRITE, "generic", "Copies a key within its shard; REPLACE."),
+    EXPIRE(-3, 1, 1, Kind.WRITE, "generic", "Ends a key after so many seconds; NX, XX, GT, LT."),
+    PEXPIRE(-3, 1, 1, Kind.WRITE, "generic", "The same as EXPIRE, in milliseconds."),
+    EXPIREAT(-3, 1, 1, Kind.WRITE, "generic", "Ends a key at a Unix time in seconds; NX, XX, GT, LT."),
+    PEXPIREAT(-3, 1, 1, Kind.WRITE, "generic", "The same as EXPIREAT, in milliseconds."),
+    PERSIST(2, 1, 1, Kind.WRITE, "generic", "Takes the end of a key away."),
+    TTL(2, 1, 1, Kind.READ, "generic", "Returns the seconds until a key ends; -1: never; -2: there is no such key."),
+    PTTL(2, 1, 1, Kind.READ, "generic", "The same as TTL, in milliseconds."),
+    EXPIRETIME(2, 1, 1, Kind.READ, "generic", "The same as TTL, as a Unix time."),
+    PEXPIRETIME(2, 1, 1, Kind.READ, "generic", "The same as EXPIRETIME, in milliseconds."),
+    KEYS(
+            2,
+            0,
+            0,
+            Kind.READ,
+            "generic",
+            "Returns the keys that match a pattern, unless there are too many for one " + "answer."),
+    SCAN(-2, 0, 0, Kind.READ, "generic", "Returns some of the keys, and where to continue; MATCH, COUNT."),
+    RANDOMKEY(1, 0, 0, Kind.READ, "generic", "Returns one of the first 100 keys of a random shard."),
+    DBSIZE(1, 0, 0, Kind.READ, "server", "Returns the number of keys."),
+    FLUSHALL(-1, 0, 0, Kind.WRITE, "server", "Deletes all keys, each on its own."),
+    FLUSHDB(-1, 0, 0, Kind.WRITE, "server", "The same as FLUSHALL: there is only one database."),
+    MULTI(1, 0, 0, Kind.TALK, "transactions", "Begins a transaction on keys of one shard."),
+    EXEC(
+            1,
+            0,
+            0,
+            Kind.TALK,
+            "transactions",
+            "Runs the commands since MULTI at once, unless a watched key has changed."),
+    DISCARD(1, 0, 0, Kind.TALK, "transactions", "Drops the commands since MULTI."),
+    WATCH(-2, -1, 1, Kind.READ, "transactions", "Makes the next EXEC depend on these keys staying as they are."),
+    UNWATCH(1, 0, 0, Kind.TALK, "transactions", "Forgets the watched keys."),
+    PUBLISH(
+            3,
+            0,
+            0,
+            Kind.WRITE,
+            "pubsub",
+            "Sends a message to the subscribers at all nodes; counts those at this one."),
+    SUBSCRIBE(-2, 0, 0, Kind.WRITE, "pubsub", "Listens to channels."),
+    PSUBSCRIBE(-2, 0, 0, Kind.WRITE, "pubsub", "Listens to the channels that match patterns."),
+    UNSUBSCRIBE(-1, 0, 0, Kind.WRITE, "pubsub", "Stops listening to these channels, or to all."),
+    PUNSUBSCRIBE(-1, 0, 0, Kind.WRITE, "pubsub", "Stops listening to these patterns, or to all."),
+    PING(-1, 0, 0, Kind.TALK, "connection", "PONG."),
+    ECHO(2, 0, 0, Kind.TALK, "connection", "Returns the same text."),
+    HELLO(-1, 0, 0, Kind.FIRST, "connection", "Chooses the version of the protocol; AUTH, SETNAME."),
+    AUTH(-2, 0, 0, Kind.FIRST, "connection", "Sends a token: AUTH TOKEN, or AUTH anybody TOKEN."),
+    SELECT(2, 0, 0, Kind.TALK, "connection", "Accepts only database 0, the only one."),
+    CLIENT(-2, 0, 0, Kind.TALK, "connection", "SETNAME, GETNAME, SETINFO, ID, INFO."),
+    RESET(1, 0, 0, Kind.FIRST, "connection", "Returns the connection to its first state."),
+    QUIT(-1, 0, 0, Kind.FIRST, "connection", "Ends the connection."),
+    READONLY(1, 0, 0, Kind.TALK, "cluster", "Allows reads from any replica; the values may be old."),
+    READWRITE(1, 0, 0, Kind.TALK, "cluster", "Ends READONLY."),
+    ASKING(1, 0, 0, Kind.TALK, "cluster", "Is accepted, but never needed."),
+    CLUSTER(-2, 0, 0, Kind.TALK, "cluster", "SLOTS, SHARDS, NODES, KEYSLOT, INFO, MYID."),
+    TIME(1, 0, 0, Kind.TALK, "server", "Returns the node's Unix time: seconds and microseconds."),
+    INFO(-1, 0, 0, Kind.TALK, "server", "Returns information about the node."),
+    COMMAND(-1, 0, 0, Kind.TALK, "server", "Lists the commands; COUNT, DOCS, INFO, LIST."),
+    CONFIG(-2, 0, 0, Kind.TALK, "server", "GET returns a few settings that tools ask for.");
+
+    /** What a command needs of those before it in its connection, and of who asks. */
+    public enum Kind {
+        /** Reads keys. */
+        READ,
+        /** Changes keys. */
+        WRITE,
+        /** Has nothing to do with keys. */
+        TALK,
+        /** The same, and open to who has not shown a token yet. */
+        FIRST
+    }
+
+    private static final Map<String, RedisCommand> BY_NAME = new HashMap<>();
+
+    static {
+        for (RedisCommand verb : values()) {
+            BY_NAME.put(verb.name(), verb);
+        }
+    }
+
+    /** Number of words with the command itself; negative: at least so many. */
+    public final int arity;
+
+    /** 0: the command has no keys. */
+    public final int firstKey;
+
+    /** Counted from the end if negative. */
+    public final int lastKey;
+
+    public final int keyStep;
+    public final Kind kind;
+    public final String group;
+    public final String summary;
+
+    RedisCommand(int arity, int lastKey, int keyStep, Kind kind, String group, String summary) {
+        this.arity = arity;
+        this.firstKey = keyStep == 0 ? 0 : 1;
+        this.lastKey = lastKey;
+        this.keyStep = keyStep;
+        this.kind = kind;
+        this.group = group;
+        this.summary = summary;
+    }
+
+    /** In any case; null: there is none. */
+    public static RedisCommand of(byte[] word) {
+        return word.length > 16 ? null : BY_NAME.get(upper(word));
+    }
+
+    public static String upper(byte[] word) {
+        return new String(word, ISO_8859_1).toUpperCase(Locale.ROOT);
+    }
+
+    public String lower() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+
+    public boolean fits(int words) {
+        boolean isPaired = keyStep != 2 || words % 2 == 1;
+        return arity < 0 ? words >= -arity && isPaired : words == arity;
+    }
+
+    /** The keys among the words. */
+    public List<byte[]> keys(byte[][] words) {
+        if (firstKey == 0) {
+            return List.of();
+        }
+        if (keyStep == 1 && lastKey == 1) {
+            return List.of(words[1]);
+        }
+        List<byte[]> all = Arrays.asList(words).subList(1, lastKey < 0 ? words.length : lastKey + 1);
+        if (keyStep == 1) {
+            return all;
+        }
+        List<byte[]> keys = new ArrayList<>();
+        for (int i = 0; i < all.size(); i += keyStep) {
+            keys.add(all.get(i));
+        }
+        return keys;
+    }
+}

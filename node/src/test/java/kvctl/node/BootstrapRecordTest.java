@@ -1,0 +1,131 @@
+package kvctl.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import kvctl.node.topology.Topology;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class BootstrapRecordTest {
+    private static final Topology TOPOLOGY = Topology.defaults("demo", 3, 2, 7101);
+
+    @TempDir
+    Path home;
+
+    private Path data;
+
+    @BeforeEach
+    void aNodeRanHere() throws IOException {
+        data = home.resolve("n1").resolve("data");
+        Files.createDirectories(data);
+        new BootstrapRecord(data, TOPOLOGY).check("n1");
+        Files.createFile(data.resolve("promises"));
+        new BootstrapRecord(data, TOPOLOGY).record();
+        new BootstrapRecord(data, TOPOLOGY).check("n1");
+    }
+
+    @Test
+    void D11_anEmptiedDirectoryIsNoNewNode() throws IOException {
+        Files.delete(data.resolve("promises"));
+        assertThatThrownBy(() -> new BootstrapRecord(data, TOPOLOGY).check("n1"))
+                .isInstanceOf(NodeException.class)
+                .hasMessageContaining("the record of the votes of n1 is missing: " + data.resolve("promises"))
+                .hasMessageContaining("'kvctl node replace n1' makes the node copy everything")
+                .hasMessageContaining("delete " + data + " and " + data.resolveSibling("origin"));
+        Files.delete(data.resolveSibling("origin"));
+        assertThatCode(() -> new BootstrapRecord(data, TOPOLOGY).check("n1")).doesNotThrowAnyException();
+    }
+
+    /** In a container /data is a volume, and what is beside it is lost or can't be written. */
+    @Test
+    void nothingIsWrittenIntoTheRootOfTheFileSystem() {
+        assertThat(BootstrapRecord.beside(Path.of("/data"), "log")).isEqualTo(Path.of("/data/log"));
+        assertThat(BootstrapRecord.beside(Path.of("/./data"), "log")).isEqualTo(Path.of("/./data/log"));
+        assertThat(BootstrapRecord.beside(Path.of("/kvctl/data"), "log")).isEqualTo(Path.of("/kvctl/log"));
+        assertThat(BootstrapRecord.beside(Path.of("/kvctl"), "log")).isEqualTo(Path.of("/kvctl/log"));
+    }
+
+    @Test
+    void M11_otherGroupsOrShardsAreRefused() {
+        assertThatThrownBy(() -> new BootstrapRecord(data, Topology.defaults("demo", 5, 1, 7101)).check("n1"))
+                .isInstanceOf(NodeException.class)
+                .hasMessageContaining("was created with other nodes, groups, shards or storage");
+        Topology moreShards = new Topology(
+                "demo", 32, TOPOLOGY.nodes(), TOPOLOGY.controller(), TOPOLOGY.groups(), TOPOLOGY.service());
+        assertThatThrownBy(() -> new BootstrapRecord(data, moreShards).check("n1"))
+                .hasMessageContaining("now: shards 32");
+        Topology otherController =
+                new Topology("demo", 16, TOPOLOGY.nodes(), List.of(1), TOPOLOGY.groups(), TOPOLOGY.service());
+        assertThatThrownBy(() -> new BootstrapRecord(data, otherController).check("n1"))
+                .hasMessageContaining("now: controller [1]");
+    }
+
+    /** A start in memory would leave behind that nothing was ever on the disk. */
+    @Test
+    void M11_dataOnDiskIsNotForgottenByAStartInMemory() throws IOException {
+        Topology inMemory = Topology.parse("t", """
+                cluster: demo
+                storage: memory
+                nodes: { n1: { port: 1 }, n2: { port: 2 }, n3: { port: 3 } }
+                groups: { g1: [n1, n2, n3], g2: [n1, n2, n3] }
+                """);
+        assertThatThrownBy(() -> new BootstrapRecord(data, inMemory).check("n1"))
+                .hasMessageContaining("now: storage memory");
+        Path origin = data.resolveSibling("origin");
+        List<String> lines = Files.readAllLines(origin);
+        Files.write(origin, lines.subList(0, lines.size() - 2));
+        Files.createDirectory(data.resolve("env"));
+        assertThatThrownBy(() -> new BootstrapRecord(data, inMemory).check("n1"))
+                .hasMessageContaining("now: storage memory");
+    }
+
+    @Test
+    void whatWasMadeBeforeTheseLinesIsTaken() throws IOException {
+        Path origin = data.resolveSibling("origin");
+        List<String> lines = Files.readAllLines(origin);
+        Files.write(origin, lines.subList(0, lines.size() - 2));
+        new BootstrapRecord(data, TOPOLOGY).check("n1");
+        new BootstrapRecord(data, TOPOLOGY).record();
+        assertThat(Files.readAllLines(origin)).isEqualTo(lines);
+    }
+
+    /** A node keeps its place in the topology when it is removed, also if the next one has its name. */
+    @Test
+    void M11_namesOfRemovedNodesMayBeUsedAgain() throws IOException {
+        Topology first = Topology.parse(
+                "t", "cluster: demo\nnodes: { db.1: {}, db.2: {}, db.3: {} }\ngroups: { g: [db.1, db.2, db.3] }\n");
+        Path own = data.resolveSibling("other").resolve("data");
+        Files.createDirectories(own);
+        Files.createFile(own.resolve("promises"));
+        new BootstrapRecord(own, first).record();
+        Topology removed = first.removing(1);
+        Topology again = removed.adding(4, "db.1", "127.0.0.1", 7104);
+        for (Topology each : List.of(removed, again, Topology.parse("t", again.toYaml()))) {
+            assertThatCode(() -> new BootstrapRecord(own, each).check("db.2")).doesNotThrowAnyException();
+        }
+        assertThat(again.present()).extracting(Topology.Node::name).containsExactly("db.2", "db.3", "db.1");
+    }
+
+    @Test
+    void M11_otherPortsAreTheSameNodes() {
+        assertThatCode(() -> new BootstrapRecord(data, Topology.defaults("demo", 3, 2, 9_101)).check("n1"))
+                .doesNotThrowAnyException();
+    }
+
+    /** As the root of a Mac: a sync there gets an error. */
+    @Test
+    void foldersAboveThatCannotBeSyncedAreNotOurs() throws IOException {
+        Path around = Path.of("/proc/self/root" + Files.createDirectories(home.resolve("n2/data")));
+        assumeTrue(Files.isDirectory(around));
+        new BootstrapRecord(around, TOPOLOGY).record();
+        assertThat(home.resolve("n2/origin")).isNotEmptyFile();
+    }
+}

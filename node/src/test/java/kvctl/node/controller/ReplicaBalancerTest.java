@@ -1,0 +1,88 @@
+package kvctl.node.controller;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Random;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+class ReplicaBalancerTest {
+    private static SortedMap<Integer, List<Integer>> groups(List<List<Integer>> nodeIds) {
+        SortedMap<Integer, List<Integer>> groups = new TreeMap<>();
+        nodeIds.forEach(each -> groups.put(groups.size(), each));
+        return groups;
+    }
+
+    private static long moved(SortedMap<Integer, List<Integer>> from, SortedMap<Integer, List<Integer>> to) {
+        return to.entrySet().stream()
+                .mapToLong(group -> group.getValue().stream()
+                        .filter(id -> !from.get(group.getKey()).contains(id))
+                        .count())
+                .sum();
+    }
+
+    private static int most(SortedMap<Integer, List<Integer>> groups, int nodeId) {
+        return (int) groups.values().stream().filter(at -> at.contains(nodeId)).count();
+    }
+
+    @Test
+    void aNewNodeTakesItsShareAndNothingElseMoves() {
+        SortedMap<Integer, List<Integer>> now = groups(List.of(List.of(1, 2, 3), List.of(1, 2, 3), List.of(1, 2, 3)));
+        SortedMap<Integer, List<Integer>> then = ReplicaBalancer.over(now, List.of(1, 2, 3, 4));
+        assertThat(most(then, 4)).isEqualTo(2);
+        assertThat(moved(now, then)).isEqualTo(2);
+        assertThat(ReplicaBalancer.over(then, List.of(1, 2, 3, 4))).isEqualTo(then);
+    }
+
+    @Test
+    void whatIsOnANodeThatLeavesGoesToThoseWithTheFewest() {
+        SortedMap<Integer, List<Integer>> now = groups(List.of(List.of(1, 2, 3), List.of(1, 2, 4)));
+        assertThat(ReplicaBalancer.over(now, List.of(2, 3, 4)))
+                .isEqualTo(groups(List.of(List.of(2, 3, 4), List.of(2, 3, 4))));
+    }
+
+    @Test
+    void groupsOfOneGetUpToThreeAndLargerOnesKeepTheirSize() {
+        assertThat(ReplicaBalancer.over(groups(List.of(List.of(1))), List.of(1, 2)))
+                .isEqualTo(groups(List.of(List.of(1, 2))));
+        assertThat(ReplicaBalancer.over(groups(List.of(List.of(1))), List.of(1, 2, 3, 4))
+                        .get(0))
+                .hasSize(3)
+                .contains(1);
+        assertThat(ReplicaBalancer.over(groups(List.of(List.of(1, 2, 3, 4, 5))), List.of(1, 2, 3, 4, 5, 6))
+                        .get(0))
+                .hasSize(5);
+    }
+
+    /** Any groups on any nodes: sizes as promised, nobody twice in a group, nobody with two more than another. */
+    @Test
+    void itIsLevelWhateverTheBeginning() {
+        Random random = new Random(4);
+        for (int round = 0; round < 500; round++) {
+            int nodes = 1 + random.nextInt(9);
+            List<Integer> all =
+                    new ArrayList<>(IntStream.rangeClosed(1, 12).boxed().toList());
+            List<List<Integer>> at = new ArrayList<>();
+            for (int group = 0; group <= random.nextInt(7); group++) {
+                Collections.shuffle(all, random);
+                at.add(List.copyOf(all.subList(0, 1 + random.nextInt(5))));
+            }
+            List<Integer> present = IntStream.rangeClosed(1, nodes).boxed().toList();
+            SortedMap<Integer, List<Integer>> now = groups(at);
+            SortedMap<Integer, List<Integer>> then = ReplicaBalancer.over(now, present);
+            then.forEach((groupId, nodeIds) -> assertThat(nodeIds)
+                    .isSubsetOf(present)
+                    .doesNotHaveDuplicates()
+                    .hasSize(Math.min(nodes, Math.max(3, now.get(groupId).size()))));
+            List<Integer> loads = present.stream().map(id -> most(then, id)).toList();
+            assertThat(Collections.max(loads) - Collections.min(loads))
+                    .as("%s over %s: %s", now, present, then)
+                    .isLessThanOrEqualTo(1);
+        }
+    }
+}

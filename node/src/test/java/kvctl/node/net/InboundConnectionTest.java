@@ -1,0 +1,146 @@
+package kvctl.node.net;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.embedded.EmbeddedChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
+import kvctl.node.auth.Access;
+import kvctl.node.auth.KnownPeers;
+import kvctl.node.auth.NodeIdentity;
+import kvctl.node.core.PendingRequest;
+import kvctl.node.fault.Faults;
+import kvctl.node.loop.Inbox;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.BytesWriter;
+import kvctl.protocol.Change;
+import kvctl.protocol.Fault;
+import kvctl.protocol.Frame;
+import kvctl.protocol.FrameDecoder;
+import kvctl.protocol.FrameEncoder;
+import kvctl.protocol.Frames;
+import kvctl.protocol.Hello;
+import kvctl.protocol.HelloReply;
+import kvctl.protocol.ProtocolException;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A client's connection without a loop behind it, so that whatever it asks waits. */
+class InboundConnectionTest {
+    private final Topology topology = Topology.defaults("test", 1, 1, 7101);
+    private NodeIdentity self =
+            new NodeIdentity("test", topology, topology.node(1), 1, new KnownPeers(), Access.OPEN, null);
+
+    private final AtomicReference<Throwable> fatal = new AtomicReference<>();
+
+    private EmbeddedChannel greeted(Inbox inbox) throws ProtocolException {
+        return greeted(inbox, Faults.off());
+    }
+
+    private EmbeddedChannel greeted(Inbox inbox, Faults faults) throws ProtocolException {
+        Server server =
+                new Server(self, inbox, () -> topology.shardMap(), nodeId -> {}, 1000, fatal::set).obeying(faults);
+        EmbeddedChannel channel =
+                new EmbeddedChannel(new FrameDecoder(1000), new FrameEncoder(), new InboundConnection(server));
+        send(channel, Hello.ofClient("test", "c"));
+        assertThat(sent(channel)).singleElement().isInstanceOf(HelloReply.Accepted.class);
+        return channel;
+    }
+
+    private static void send(EmbeddedChannel channel, Frame frame) {
+        BytesWriter out = new BytesWriter();
+        Frames.write(out, frame);
+        channel.writeInbound(Unpooled.wrappedBuffer(out.toBytes()));
+    }
+
+    private static List<Frame> sent(EmbeddedChannel channel) throws ProtocolException {
+        List<Frame> frames = new ArrayList<>();
+        for (ByteBuf next = channel.readOutbound(); next != null; next = channel.readOutbound()) {
+            byte[] bytes = ByteBufUtil.getBytes(next);
+            next.release();
+            frames.add(Frames.read(bytes, Frames.HEADER_BYTES, bytes.length - Frames.HEADER_BYTES));
+        }
+        return frames;
+    }
+
+    private static void assertBusy(List<Frame> frames, long correlationId) {
+        assertThat(frames).singleElement().isInstanceOfSatisfying(Frame.Answer.class, answer -> {
+            assertThat(answer.correlationId()).isEqualTo(correlationId);
+            assertThat(((Response.Refused) answer.response()).code()).isEqualTo(Response.Code.BUSY);
+        });
+    }
+
+    @Test
+    void A1_oneRequestOverTheLimitOfAConnectionIsRefusedUntilAnotherIsAnswered() throws ProtocolException {
+        Inbox inbox = new Inbox(10, 1000, 10_000, 100 << 20);
+        EmbeddedChannel channel = greeted(inbox);
+        for (int i = 1; i <= InboundConnection.MAX_IN_FLIGHT; i++) {
+            send(channel, new Frame.Ask(i, 1000, new Request.GetMap()));
+        }
+        assertThat(sent(channel)).isEmpty();
+        send(channel, new Frame.Ask(5000, 1000, new Request.GetMap()));
+        assertBusy(sent(channel), 5000);
+
+        List<PendingRequest> requests = new ArrayList<>();
+        inbox.drain(new ArrayList<>(), requests, 1, Long.MAX_VALUE);
+        requests.get(0).answer(new Response.Ok());
+        send(channel, new Frame.Ask(5001, 1000, new Request.GetMap()));
+        assertThat(sent(channel)).isEmpty();
+        send(channel, new Frame.Ask(5002, 1000, new Request.GetMap()));
+        assertBusy(sent(channel), 5002);
+    }
+
+    @Test
+    void A10_withoutTheAdministratorsTokenNothingIsChangedOrBroken(@TempDir Path folder) throws Exception {
+        Files.writeString(folder.resolve(Access.ADMIN_FILE), "secret\n");
+        self = new NodeIdentity("test", topology, topology.node(1), 1, new KnownPeers(), Access.read(folder), null);
+        EmbeddedChannel channel = greeted(new Inbox(10, 1000, 10, 1000), new Faults(1, 1, true));
+        for (Request request : List.of(
+                new Request.InjectFault("f1", "", List.of(new Fault.FailingDisk(1)), 0, 1),
+                new Request.HealFaults(""),
+                new Request.SendProbe(2, 1),
+                new Request.TransferLeadership(1, 2),
+                new Request.SteerMoves(true, 0),
+                new Request.Reconfigure(1, 1, 0, false, new Change.Leave(List.of("g1"))))) {
+            send(channel, new Frame.Ask(1, 1000, request));
+            assertThat(sent(channel)).singleElement().isInstanceOfSatisfying(Frame.Answer.class, answer -> {
+                Response.Refused refused = (Response.Refused) answer.response();
+                assertThat(refused.code()).isEqualTo(Response.Code.FORBIDDEN);
+                assertThat(refused.message()).isEqualTo("Only the administrator's token allows this on n1.");
+            });
+        }
+        send(channel, new Frame.Ask(1, 1000, new Request.ListFaults()));
+        assertThat(sent(channel))
+                .singleElement()
+                .isInstanceOfSatisfying(
+                        Frame.Answer.class,
+                        answer -> assertThat(answer.response()).isInstanceOf(Response.FaultsReply.class));
+    }
+
+    @Test
+    void R18_aProcessWhoseClassesWereReplacedStops() throws ProtocolException {
+        Inbox inbox = new Inbox(10, 1000, 2, 100 << 20);
+        greeted(inbox).pipeline().fireExceptionCaught(new ProtocolException("a bad frame"));
+        assertThat(fatal).hasNullValue();
+        NoClassDefFoundError gone = new NoClassDefFoundError("kvctl/protocol/Request$Put");
+        greeted(inbox).pipeline().fireExceptionCaught(gone);
+        assertThat(fatal).hasValue(gone);
+    }
+
+    @Test
+    void A1_aFullInboxIsAnsweredWithBusy() throws ProtocolException {
+        EmbeddedChannel channel = greeted(new Inbox(10, 1000, 2, 100 << 20));
+        for (int i = 1; i <= 3; i++) {
+            send(channel, new Frame.Ask(i, 1000, new Request.GetMap()));
+        }
+        assertBusy(sent(channel), 3);
+    }
+}

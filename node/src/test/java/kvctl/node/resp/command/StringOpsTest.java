@@ -1,0 +1,63 @@
+package kvctl.node.resp.command;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+
+/** What Redis 7.2 answers. */
+final class StringOpsTest {
+    private static final byte[] HELLO = "Hello World".getBytes(ISO_8859_1);
+
+    private static String range(long first, long last) {
+        return new String(StringOps.range(HELLO, first, last), ISO_8859_1);
+    }
+
+    @Test
+    void placesCountFromBothEnds() {
+        assertThat(range(0, 3)).isEqualTo("Hell");
+        assertThat(range(0, -1)).isEqualTo("Hello World");
+        assertThat(range(-4, -1)).isEqualTo("orld");
+        assertThat(range(5, 3)).isEmpty();
+        assertThat(range(-1, -3)).isEmpty();
+        assertThat(range(5, 5000)).isEqualTo(" World");
+        assertThat(range(-5000, 10_000)).isEqualTo("Hello World");
+        assertThat(range(0, -5000)).isEqualTo("H");
+        assertThat(range(Long.MIN_VALUE, Long.MAX_VALUE)).isEqualTo("Hello World");
+        assertThat(range(11, 20)).isEmpty();
+        assertThat(StringOps.range(null, 0, -1)).isEmpty();
+    }
+
+    @Test
+    void whatIsWrittenBehindTheEndHasZerosBefore() {
+        assertThat(StringOps.overwritten(HELLO, 6, "Redis".getBytes(ISO_8859_1)))
+                .isEqualTo("Hello Redis".getBytes(ISO_8859_1));
+        assertThat(StringOps.overwritten(null, 2, new byte[] {'x'})).containsExactly(0, 0, 'x');
+    }
+
+    @Test
+    void bitsBeginWithTheHighestOne() {
+        byte[] one = StringOps.withBit(null, 9, true);
+        assertThat(one).containsExactly(0, 0x40);
+        assertThat(StringOps.bit(one, 9)).isOne();
+        assertThat(StringOps.bit(one, 8)).isZero();
+        assertThat(StringOps.bit(one, 5000)).isZero();
+        assertThat(StringOps.withBit(one, 9, false)).containsExactly(0, 0);
+    }
+
+    private static String sum(String before, String by) {
+        return StringOps.text(StringOps.decimal(before).add(StringOps.decimal(by)));
+    }
+
+    @Test
+    void numbersWithDecimalsAreWrittenInFull() {
+        assertThat(sum("1", "-1.1")).isEqualTo("-0.1");
+        assertThat(sum("5.0e3", "2.0e2")).isEqualTo("5200");
+        assertThat(sum("1.5", "1.5")).isEqualTo("3");
+        assertThat(sum("0.02439024390243902", "-0.024390243902439025")).isEqualTo("0");
+        assertThat(StringOps.decimal(" 1")).isNull();
+        assertThat(StringOps.decimal("nan")).isNull();
+        assertThat(StringOps.decimal("1e1000000000")).isNull();
+        assertThat(StringOps.decimal("1".repeat(5000))).isNull();
+    }
+}
