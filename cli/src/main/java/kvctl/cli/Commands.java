@@ -20,8 +20,8 @@ import kvctl.cli.core.shell.Usage;
 import kvctl.cli.core.shell.Write;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.Tokenizer;
-import kvctl.cli.verify.workload.Subject;
-import kvctl.cli.verify.workload.Troubles;
+import kvctl.cli.verify.workload.FaultLog;
+import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.text.UserException;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
@@ -35,7 +35,7 @@ public final class Commands implements Runner {
     private final Map<String, CommandLine> trees = new HashMap<>();
 
     /** What nemeses have broken since these commands began. */
-    private final Troubles troubles = new Troubles();
+    private final FaultLog troubles = new FaultLog();
 
     /** @param shell what the commands share */
     public Commands(Shell shell) {
@@ -181,7 +181,7 @@ public final class Commands implements Runner {
         } else if (type == Runner.class) {
             return this;
         } else if (type == Supplier.class) {
-            return (Supplier<Subject>) () -> new Subject(shell, this, troubles, LocalProcesses::new);
+            return (Supplier<SystemUnderTest>) () -> new SystemUnderTest(shell, this, troubles, LocalProcesses::new);
         } else if (type == CommandTable.Row.class) {
             return row;
         }

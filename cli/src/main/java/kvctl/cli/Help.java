@@ -74,7 +74,7 @@ final class Help implements Callable<Integer> {
                     about.subcommands().getOrDefault(word, about.subcommands().get(word.toLowerCase(Locale.ROOT)));
             if (next == null) {
                 throw UserException.usage(
-                        "Unknown command '" + word + "'." + Meant.command(shell, about, word), "kvctl help");
+                        "Unknown command '" + word + "'." + Suggestions.command(shell, about, word), "kvctl help");
             }
             about = next.getCommandSpec();
         }

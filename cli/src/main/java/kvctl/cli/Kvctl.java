@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.repl.Repl;
 import kvctl.cli.command.script.Script;
-import kvctl.cli.core.options.DurationWord;
+import kvctl.cli.core.options.DurationConverter;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.Output;
 import kvctl.cli.core.shell.Overview;
@@ -96,7 +96,7 @@ final class Kvctl implements Callable<Integer> {
             names = "--timeout",
             scope = ScopeType.INHERIT,
             paramLabel = "TIME",
-            converter = DurationWord.class,
+            converter = DurationConverter.class,
             description =
                     "Time limit for one request, such as 500ms (default 2s); for 'wait', of the whole wait (KVCTL_TIMEOUT).")
     private Long timeoutMs;

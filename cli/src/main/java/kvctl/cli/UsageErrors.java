@@ -10,9 +10,9 @@ import kvctl.cli.core.output.Format;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Usage;
 import kvctl.cli.core.syntax.CommandTable;
-import kvctl.cli.core.syntax.Copied;
+import kvctl.cli.core.syntax.InvisibleCharacters;
+import kvctl.cli.core.syntax.PastePrefix;
 import kvctl.cli.core.syntax.Tokenizer;
-import kvctl.cli.core.syntax.Unseen;
 import kvctl.cli.core.syntax.Words;
 import kvctl.text.Confusables;
 import kvctl.text.UserException;
@@ -58,7 +58,7 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
     UserException inWords(ParameterException error, List<String> typed) {
         UserException known = known(error, typed);
         for (String word : typed) {
-            String unseen = word.indexOf(' ') < 0 ? Unseen.in(word) : null;
+            String unseen = word.indexOf(' ') < 0 ? InvisibleCharacters.in(word) : null;
             if (unseen != null) {
                 return new UserException(
                         known.code(), known.getMessage(), "look at '" + word.strip() + "': " + unseen, known);
@@ -95,7 +95,7 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
             if (shell.position() != null) {
                 shell.at(shell.position().pointTo(word));
             }
-            String behind = Copied.isMark(word) ? behindMarks(command, typed, word) : null;
+            String behind = PastePrefix.isMark(word) ? behindMarks(command, typed, word) : null;
             return behind == null
                     ? unmatched(command, word, literal, help, typed)
                     : UserException.usage(
@@ -159,7 +159,7 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
     /** The command behind signs, numbers and bullets that were copied with it; null if there is none. */
     private static String behindMarks(CommandLine command, List<String> typed, String mark) {
         int first = typed.indexOf(mark);
-        while (first < typed.size() && Copied.isMark(typed.get(first))) {
+        while (first < typed.size() && PastePrefix.isMark(typed.get(first))) {
             first++;
         }
         return first < typed.size() && command.getSubcommands().containsKey(typed.get(first))
@@ -176,7 +176,7 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
         if (word.startsWith("-") && word.length() > 1) {
             List<String> known = new ArrayList<>();
             command.getCommandSpec().options().forEach(option -> known.addAll(List.of(option.names())));
-            String meant = word.startsWith("--") ? Meant.option(word, known) : "";
+            String meant = word.startsWith("--") ? Suggestions.option(word, known) : "";
             if (!meant.isEmpty()) {
                 return UserException.usage("Unknown option '" + word + "'" + odd(word) + "." + meant, help);
             }
@@ -187,7 +187,7 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
             return UserException.usage("Unknown option '" + word + "'." + value, help);
         }
         if (!command.getSubcommands().isEmpty()) {
-            String meant = Meant.command(shell, command.getCommandSpec(), word);
+            String meant = Suggestions.command(shell, command.getCommandSpec(), word);
             return UserException.usage(
                     "Unknown command '" + word + "'" + odd(word) + "." + meant, meant.isEmpty() ? help : null);
         }

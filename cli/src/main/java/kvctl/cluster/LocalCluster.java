@@ -24,11 +24,11 @@ import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.local.Recorded;
+import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.Boot;
-import kvctl.cluster.process.Fleet;
 import kvctl.cluster.process.NodeLauncher;
-import kvctl.cluster.process.Standstill;
+import kvctl.cluster.process.ProcessFreezer;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Poll;
 import kvctl.node.topology.Topology;
@@ -60,12 +60,12 @@ public final class LocalCluster implements AutoCloseable {
     private final Path home;
     private final ClusterDir dir;
     private final Topology topology;
-    private final Fleet fleet;
+    private final ProcessManager fleet;
     private final Thread atExit = new Thread(this::remove, "kvctl-test-end");
     private final List<Cluster.ActiveFault> faults = new ArrayList<>();
 
     /** The paused nodes. Each resumes if this JVM is killed, so that it can notice that and exit. */
-    private final Map<String, Standstill> paused = new ConcurrentHashMap<>();
+    private final Map<String, ProcessFreezer> paused = new ConcurrentHashMap<>();
 
     private final KvClient client;
     private final RunningCluster running;
@@ -75,11 +75,11 @@ public final class LocalCluster implements AutoCloseable {
         this.home = home;
         this.topology = topology;
         this.dir = ClusterDir.of(home, NAME);
-        this.fleet = new Fleet(dir);
+        this.fleet = new ProcessManager(dir);
         Runtime.getRuntime().addShutdownHook(atExit);
-        Recorded.write(dir, topology);
+        StoredTopology.write(dir, topology);
         dir.makeToken();
-        dir.write(Recorded.endpoints(topology, System.currentTimeMillis()));
+        dir.write(StoredTopology.endpoints(topology, System.currentTimeMillis()));
         dir.write(new Launch(Optional.of(ProcessRef.self()), SHORT_LIVED, false));
         try {
             boot(topology.nodes());
@@ -273,7 +273,7 @@ public final class LocalCluster implements AutoCloseable {
         for (String node : requireAlive("pause", nodes)) {
             if (!paused.containsKey(node)) {
                 ProcessRef process = dir.run(node).orElseThrow().process();
-                act(() -> paused.put(node, new Standstill(List.of(process))));
+                act(() -> paused.put(node, new ProcessFreezer(List.of(process))));
             }
         }
     }
@@ -294,7 +294,7 @@ public final class LocalCluster implements AutoCloseable {
 
     private void endPauses(List<String> nodes) {
         for (String node : nodes) {
-            Standstill pause = paused.remove(node);
+            ProcessFreezer pause = paused.remove(node);
             if (pause != null) {
                 act(pause::close);
             }

@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
-import kvctl.cluster.process.StartArchive;
+import kvctl.cluster.process.CdsArchive;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
@@ -84,7 +84,7 @@ final class HelpTest {
     /** It chooses their archive of classes before there is any Java. */
     @Test
     void theLauncherKnowsWhatNeedsNoParser() throws IOException {
-        String verbs = StartArchive.PLAIN.stream()
+        String verbs = CdsArchive.PLAIN.stream()
                 .map(line -> "yes" + line.split(" ")[0])
                 .distinct()
                 .collect(Collectors.joining(" | "));

@@ -11,7 +11,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
-import kvctl.cluster.process.StartArchive;
+import kvctl.cluster.process.CdsArchive;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -55,7 +55,7 @@ final class OneShotIT {
 
     @Test
     void plainGetAndPutLoadLittle() throws Exception {
-        for (String typed : StartArchive.PLAIN.subList(0, 3)) {
+        for (String typed : CdsArchive.PLAIN.subList(0, 3)) {
             List<String> words = List.of(typed.split(" "));
             Path log = dir.resolve("loaded");
             Process process = start(List.of("-Xlog:class+load:file=" + log), words, "C.UTF-8");

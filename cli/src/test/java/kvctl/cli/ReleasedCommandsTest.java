@@ -5,7 +5,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import kvctl.ReleasedNames;
-import kvctl.cli.command.repl.Backslash;
+import kvctl.cli.command.repl.MetaCommands;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.text.ExitCode;
@@ -20,7 +20,7 @@ final class ReleasedCommandsTest {
         ReleasedNames commands = new ReleasedNames("released-commands.txt");
         Shell shell = new Shell(new TestConsole().console(), Settings.of(Map.of()));
         addCommand("kvctl", new Commands(shell).tree().getCommandSpec(), commands);
-        commands.add("kvctl repl", Backslash.NAMES);
+        commands.add("kvctl repl", MetaCommands.NAMES);
         commands.verify();
     }
 

@@ -8,7 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Map;
-import kvctl.cluster.process.StartArchive;
+import kvctl.cluster.process.CdsArchive;
 
 /** The files that the build has made, as the integration tests run them. */
 public final class Shipped {
@@ -36,7 +36,7 @@ public final class Shipped {
                     StandardOpenOption.WRITE)) {
                 lock.lock(); // The tests of several processes want them at the same time.
                 Map<String, String> setting = Map.of("XDG_CACHE_HOME", CACHE.toString());
-                if (!new StartArchive(setting, COMMAND).isComplete()) {
+                if (!new CdsArchive(setting, COMMAND).isComplete()) {
                     setUp(setting);
                 }
             } catch (IOException | InterruptedException e) {

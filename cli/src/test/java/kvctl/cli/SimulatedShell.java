@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.options.NodeSelector;
-import kvctl.cli.core.options.Places;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.Tokenizer;
@@ -90,7 +90,7 @@ public final class SimulatedShell implements AutoCloseable {
 
     private void doToProcesses(String verb, List<String> chosen) {
         shell.begin();
-        List<String> nodes = new NodeSelector(new Places(shell), dice).select(chosen);
+        List<String> nodes = new NodeSelector(new NodeResolver(shell), dice).select(chosen);
         switch (verb) {
             case "kill" -> cluster.kill(nodes);
             case "start" -> cluster.start(nodes);

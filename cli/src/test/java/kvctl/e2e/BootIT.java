@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Map;
 import kvctl.cli.command.cluster.ClusterLock;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Recorded;
+import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -101,8 +101,8 @@ final class BootIT {
     void aBusyClusterDoesNotKeepTheOthersUp() throws Exception {
         for (String name : List.of("a", "b")) {
             Topology topology = Topology.defaults(name, 1, 1, kvctl.basePort());
-            Recorded.write(kvctl.cluster(name), topology);
-            kvctl.cluster(name).write(Recorded.endpoints(topology, 1));
+            StoredTopology.write(kvctl.cluster(name), topology);
+            kvctl.cluster(name).write(StoredTopology.endpoints(topology, 1));
         }
         try (ClusterLock busy = ClusterLock.take(kvctl.cluster("a")).orElseThrow()) {
             assertThat(busy).isNotNull();

@@ -17,8 +17,8 @@ import kvctl.cli.Shipped;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.process.Fleet;
-import kvctl.cluster.process.Leftover;
+import kvctl.cluster.process.OrphanProcess;
+import kvctl.cluster.process.ProcessManager;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -34,7 +34,7 @@ final class ClusterIT {
 
     private Kvctl kvctl;
     private ClusterDir demo;
-    private Fleet fleet;
+    private ProcessManager fleet;
 
     @BeforeEach
     void takeAHome() throws IOException {
@@ -44,13 +44,13 @@ final class ClusterIT {
     private void take(Kvctl user) {
         kvctl = user;
         demo = kvctl.cluster("demo");
-        fleet = new Fleet(demo);
+        fleet = new ProcessManager(demo);
     }
 
     @AfterEach
     void leaveNothing() throws Exception {
         kvctl.cleanUp();
-        assertThat(Leftover.all()).noneMatch(found -> found.dataDir().startsWith(temp));
+        assertThat(OrphanProcess.all()).noneMatch(found -> found.dataDir().startsWith(temp));
     }
 
     @Test

@@ -22,10 +22,10 @@ import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.local.StageDir;
-import kvctl.cluster.process.Fleet;
-import kvctl.cluster.process.Leftover;
-import kvctl.cluster.process.StartArchive;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.process.CdsArchive;
+import kvctl.cluster.process.OrphanProcess;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.view.Survey;
 import kvctl.protocol.NodeStatus;
 
@@ -205,7 +205,7 @@ final class Kvctl {
                 "-XX:ArchiveRelocationMode=0", // That, too.
                 "-XX:+UseSerialGC",
                 "-XX:-UsePerfData"));
-        Path archive = new StartArchive(Map.of("XDG_CACHE_HOME", cache.toString()), jar).command();
+        Path archive = new CdsArchive(Map.of("XDG_CACHE_HOME", cache.toString()), jar).command();
         if (Files.exists(archive)) {
             words.addAll(List.of("-Xshare:auto", "-XX:SharedArchiveFile=" + archive));
         }
@@ -267,7 +267,7 @@ final class Kvctl {
             run("cluster", "down", "--all", "--purge", "--yes");
         }
         for (ClusterDir dir : ofPrograms()) {
-            new Fleet(dir).endStage();
+            new ProcessManager(dir).endStage();
         }
         killNodes();
     }
@@ -286,7 +286,7 @@ final class Kvctl {
         nodes().forEach(node -> ProcessHandle.of(node.pid()).ifPresent(ProcessHandle::destroyForcibly));
         for (ClusterDir dir : ofPrograms()) {
             try {
-                StageDir.of(dir).process().ifPresent(ProcessRef::kill);
+                ProgramHostDir.of(dir).process().ifPresent(ProcessRef::kill);
             } catch (IOException e) {
                 throw new java.io.UncheckedIOException(e);
             }
@@ -297,12 +297,12 @@ final class Kvctl {
     private List<ClusterDir> ofPrograms() {
         return clusters().stream()
                 .map(name -> new ClusterDir(home.resolve("clusters").resolve(name)))
-                .filter(StageDir::isIn)
+                .filter(ProgramHostDir::isIn)
                 .toList();
     }
 
-    private List<Leftover> nodes() {
-        return Leftover.all().stream()
+    private List<OrphanProcess> nodes() {
+        return OrphanProcess.all().stream()
                 .filter(node -> node.dataDir().startsWith(home))
                 .toList();
     }

@@ -7,7 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import kvctl.cluster.process.Fleet;
+import kvctl.cluster.process.ProcessManager;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -32,7 +32,7 @@ final class LargeDataSoakIT {
         try {
             run(kvctl, "cluster up --detach --wait 120s --base-port " + kvctl.basePort());
             run(kvctl, "bench --fill --prefix big: --value-size 1400 --clients 64 --keys " + KEYS);
-            Fleet processes = new Fleet(kvctl.cluster("demo"));
+            ProcessManager processes = new ProcessManager(kvctl.cluster("demo"));
             List<Long> pids = List.of(processes.pid("n1"), processes.pid("n2"));
 
             Kvctl.Running inserts = kvctl.start((RANDOM_WRITES + " --rate 1000 --keys 1000000").split(" "));

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Recorded;
+import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -43,7 +43,9 @@ final class MembersCutShortIT {
     }
 
     private List<String> written() {
-        return Recorded.read(dir()).present().stream().map(Topology.Node::name).toList();
+        return StoredTopology.read(dir()).present().stream()
+                .map(Topology.Node::name)
+                .toList();
     }
 
     /** Does to the cluster what the command does, and nothing here. */
@@ -95,10 +97,10 @@ final class MembersCutShortIT {
         kvctl = SharedCluster.take();
         kvctl.run("node", "add", "n4", "--empty").succeeds();
         clusterAlone("node", "remove", "n4").succeeds();
-        Topology next = Recorded.read(dir());
+        Topology next = StoredTopology.read(dir());
         next = next.removing(next.node("n4").id());
-        Recorded.write(dir(), next);
-        dir().write(Recorded.endpoints(next, dir().endpoints().startedMs()));
+        StoredTopology.write(dir(), next);
+        dir().write(StoredTopology.endpoints(next, dir().endpoints().startedMs()));
 
         kvctl.run("node", "add", "n4", "--empty").succeeds();
         assertThat(written()).containsExactly("n1", "n2", "n3", "n4");

@@ -16,7 +16,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
-import kvctl.cluster.process.Fleet;
+import kvctl.cluster.process.ProcessManager;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -44,7 +44,7 @@ final class NodeFootprintIT {
                     Pattern.compile("ready in (.*)\\.").matcher(up.succeeds().err());
             assertThat(ready.find()).isTrue();
             Map<String, Long> pids = new LinkedHashMap<>();
-            Fleet fleet = new Fleet(kvctl.cluster("demo"));
+            ProcessManager fleet = new ProcessManager(kvctl.cluster("demo"));
             kvctl.cluster("demo").endpoints().nodes().forEach(node -> pids.put(node.name(), fleet.pid(node.name())));
             Map<String, Double> before = new LinkedHashMap<>();
             Map<String, Long> wokenBefore = new LinkedHashMap<>();
@@ -96,7 +96,7 @@ final class NodeFootprintIT {
     private static double cpuSeconds(ClusterDir cluster) throws IOException {
         double sum = 0;
         for (Endpoints.Node node : cluster.endpoints().nodes()) {
-            sum += cpuSeconds(new Fleet(cluster).pid(node.name()));
+            sum += cpuSeconds(new ProcessManager(cluster).pid(node.name()));
         }
         return sum;
     }

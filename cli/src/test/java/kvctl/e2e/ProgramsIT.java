@@ -14,7 +14,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cli.core.monitor.MessageFiles;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.local.StageDir;
+import kvctl.cluster.local.ProgramHostDir;
 import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.LoggedMessage.Fate;
 import org.junit.jupiter.api.AfterEach;
@@ -248,7 +248,7 @@ final class ProgramsIT {
         assertThat(figures[1]).isLessThan(1_000);
     }
 
-    private StageDir stage() {
-        return StageDir.of(kvctl.cluster("program"));
+    private ProgramHostDir stage() {
+        return ProgramHostDir.of(kvctl.cluster("program"));
     }
 }

@@ -10,7 +10,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.process.Fleet;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.protocol.Tls;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -65,7 +65,7 @@ final class SecurityIT {
 
     private static void assertThatNobodySees(String token, ClusterDir demo) throws IOException {
         for (String node : List.of("n1", "n2", "n3")) {
-            Path process = Path.of("/proc", Long.toString(new Fleet(demo).pid(node)));
+            Path process = Path.of("/proc", Long.toString(new ProcessManager(demo).pid(node)));
             assertThat(Files.readString(process.resolve("cmdline")))
                     .contains("--tokens")
                     .doesNotContain(token);

@@ -16,7 +16,7 @@ import java.util.stream.IntStream;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.process.Fleet;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.NodeStatus;
@@ -41,7 +41,7 @@ final class ShardCluster {
 
     private final int nodes;
     private final Kvctl kvctl;
-    private final Fleet fleet;
+    private final ProcessManager fleet;
     private final List<String> endpoints;
     private final KvClient client;
 
@@ -69,7 +69,7 @@ final class ShardCluster {
         Files.createDirectories(home);
         Files.writeString(file, topology + settings);
         kvctl.up("-f", file.toString());
-        fleet = new Fleet(kvctl.cluster(NAME));
+        fleet = new ProcessManager(kvctl.cluster(NAME));
         endpoints = ports.subList(0, nodes).stream()
                 .map(port -> "127.0.0.1:" + port)
                 .toList();

@@ -6,7 +6,7 @@ import java.util.Map;
 
 /**
  * What a group can still decide, by what its nodes say at one moment. Whether one certain node can be taken away for good is asked
- * more strictly, by {@code kvctl.cli.command.node.Safe}: the others must have all that it has.
+ * more strictly, by {@code kvctl.cli.command.node.RemovalSafetyCheck}: the others must have all that it has.
  *
  * @param leaderId 0: no node leads it
  * @param together members that vote, follow the leader and reach it, itself counted; without one the most that reach each other

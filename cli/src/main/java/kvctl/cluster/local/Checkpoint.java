@@ -22,7 +22,7 @@ import kvctl.text.UserException;
  *                          manifest.properties            {@link Manifest}
  * </pre>
  *
- * <p>It gets its name when it is whole ({@link Draft}), and nothing in it changes after that.
+ * <p>It gets its name when it is whole ({@link StagingDirectory}), and nothing in it changes after that.
  */
 public record Checkpoint(ClusterDir cluster, String name) {
     private static final String FOLDER = "checkpoints";
@@ -87,7 +87,7 @@ public record Checkpoint(ClusterDir cluster, String name) {
     public Manifest manifest() {
         Path file = manifestFile(folder());
         try {
-            return Twin.read(file, content -> Manifest.of(PropertyFiles.parse(content)));
+            return MirroredFile.read(file, content -> Manifest.of(PropertyFiles.parse(content)));
         } catch (UserException e) {
             throw e;
         } catch (IOException | RuntimeException e) {
@@ -101,7 +101,7 @@ public record Checkpoint(ClusterDir cluster, String name) {
 
     /** The cluster's topology then. */
     public Topology topology() {
-        return Recorded.read(new ClusterDir(folder()));
+        return StoredTopology.read(new ClusterDir(folder()));
     }
 
     /** Whoever calls it holds the cluster's lock. After a crash it is there as a whole, or it is not. */

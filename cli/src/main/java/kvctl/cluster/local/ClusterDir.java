@@ -38,13 +38,13 @@ import kvctl.text.UserException;
  *                    tokens/admin.token    opens what changes or breaks the cluster
  *                    run/NODE.properties   {@link NodeRun}
  *                    nodes/NODE/data, log
- *                    stage                 {@link StageDir}
+ *                    stage                 {@link ProgramHostDir}
  *                    checkpoints/NAME      {@link Checkpoint}
  *                    restored              name of the checkpoint that it was put back to last
  * </pre>
  *
  * <p>Directories are 0700 and files 0600; files are replaced as a whole (written beside, synced, renamed), so a reader
- * sees the old or the new content, and each has its {@link Twin}. It is no lock: commands that change something take one.
+ * sees the old or the new content, and each has its {@link MirroredFile}. It is no lock: commands that change something take one.
  *
  * @param root HOME/clusters/NAME
  */
@@ -223,7 +223,7 @@ public record ClusterDir(Path root) {
     /** Deletes everything of the cluster. @throws IOException if something is left */
     public void delete() throws IOException {
         // The endpoints go first: what is left after a crash in between is no cluster any more, only a leftover.
-        Twin.delete(endpointsFile());
+        MirroredFile.delete(endpointsFile());
         deleteTree(root);
     }
 
@@ -235,7 +235,7 @@ public record ClusterDir(Path root) {
 
     /** As if it had never been started. */
     public void forgetRun(String node) throws IOException {
-        Twin.delete(runFile(node));
+        MirroredFile.delete(runFile(node));
     }
 
     /** Deletes everything of a node but its log. @return false if there was nothing */
@@ -282,7 +282,7 @@ public record ClusterDir(Path root) {
 
     /** It holds a cluster's endpoints. */
     public boolean exists() {
-        return Twin.exists(endpointsFile());
+        return MirroredFile.exists(endpointsFile());
     }
 
     /** Also if all its nodes were killed; but not after the machine was started anew, which killed them all. */
@@ -354,10 +354,11 @@ public record ClusterDir(Path root) {
         Path file = tokensDir().resolve(Access.ADMIN_FILE);
         try {
             if (!Files.exists(file) && !(exists() && running())) {
-                Files.deleteIfExists(Twin.copy(file)); // Somebody wants another one, and no node knows the old one.
+                Files.deleteIfExists(
+                        MirroredFile.copy(file)); // Somebody wants another one, and no node knows the old one.
                 return;
             }
-            Twin.mend(file);
+            MirroredFile.mend(file);
         } catch (IOException e) {
             // It is another user's, and stays as it is.
         }
@@ -432,7 +433,7 @@ public record ClusterDir(Path root) {
     /** @throws UncheckedIOException if the file cannot be read or is damaged */
     public Endpoints endpoints() {
         try {
-            return Twin.read(endpointsFile(), content -> Endpoints.of(PropertyFiles.parse(content)));
+            return MirroredFile.read(endpointsFile(), content -> Endpoints.of(PropertyFiles.parse(content)));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } catch (RuntimeException e) {
@@ -447,7 +448,8 @@ public record ClusterDir(Path root) {
     /** The node's last run; empty if it has none. @throws UncheckedIOException if the file is damaged */
     public Optional<NodeRun> run(String node) {
         try {
-            return Optional.of(Twin.read(runFile(node), content -> NodeRun.of(PropertyFiles.parseOwn(content, root))));
+            return Optional.of(
+                    MirroredFile.read(runFile(node), content -> NodeRun.of(PropertyFiles.parseOwn(content, root))));
         } catch (NoSuchFileException e) {
             return Optional.empty();
         } catch (IOException e) {
@@ -469,7 +471,8 @@ public record ClusterDir(Path root) {
     /** How the cluster was brought up; empty if it was brought down since, or never up. */
     public Optional<Launch> launch() {
         try {
-            return Optional.of(Twin.read(launchFile(), content -> Launch.of(PropertyFiles.parseOwn(content, root))));
+            return Optional.of(
+                    MirroredFile.read(launchFile(), content -> Launch.of(PropertyFiles.parseOwn(content, root))));
         } catch (NoSuchFileException e) {
             return Optional.empty();
         } catch (IOException e) {
@@ -484,7 +487,7 @@ public record ClusterDir(Path root) {
     }
 
     public void forgetLaunch() throws IOException {
-        Twin.delete(launchFile());
+        MirroredFile.delete(launchFile());
     }
 
     static Properties processProperties(ProcessRef process) {

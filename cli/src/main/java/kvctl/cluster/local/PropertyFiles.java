@@ -62,6 +62,6 @@ final class PropertyFiles {
         properties.remove("sum");
         properties.store(bytes, null);
         bytes.writeBytes(sum(bytes.toByteArray(), bytes.size()).getBytes(StandardCharsets.ISO_8859_1));
-        Twin.write(file, bytes.toByteArray());
+        MirroredFile.write(file, bytes.toByteArray());
     }
 }

@@ -18,7 +18,7 @@ import kvctl.text.AtomicFile;
  */
 public final class Swap implements AutoCloseable {
     private final ClusterDir cluster;
-    private final Draft draft;
+    private final StagingDirectory draft;
     private final Topology topology;
 
     /**
@@ -30,7 +30,7 @@ public final class Swap implements AutoCloseable {
     public Swap(Checkpoint checkpoint, Topology topology, Runnable beforeEach) throws IOException {
         this.cluster = checkpoint.cluster();
         this.topology = topology;
-        this.draft = new Draft(cluster, beforeEach);
+        this.draft = new StagingDirectory(cluster, beforeEach);
         try {
             draft.fill(checkpoint, topology);
             ClusterDir.writeAtomically(nameFile(draft.root()), checkpoint.name().getBytes(StandardCharsets.UTF_8));
@@ -112,7 +112,7 @@ public final class Swap implements AutoCloseable {
 
     /** Each step may have been done before. */
     private static void put(ClusterDir next, ClusterDir cluster, String name) throws IOException {
-        Topology topology = Recorded.read(next);
+        Topology topology = StoredTopology.read(next);
         List<String> nodes =
                 topology.present().stream().map(Topology.Node::name).toList();
         for (String node : nodes) {
@@ -125,8 +125,8 @@ public final class Swap implements AutoCloseable {
                 cluster.forgetRun(node.name());
             }
         }
-        Recorded.write(cluster, topology);
-        cluster.write(Recorded.endpoints(topology, System.currentTimeMillis()));
+        StoredTopology.write(cluster, topology);
+        cluster.write(StoredTopology.endpoints(topology, System.currentTimeMillis()));
         if (Files.exists(next.appliedFile())) {
             Files.copy(next.appliedFile(), cluster.appliedFile(), StandardCopyOption.REPLACE_EXISTING);
         } else {

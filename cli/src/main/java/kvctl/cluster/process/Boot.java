@@ -182,7 +182,7 @@ public final class Boot {
         if (!silent(survey).isEmpty()) {
             return false;
         }
-        Awaited awaited = new Awaited(survey, map, Set.copyOf(started()), running(map));
+        ReadinessTracker awaited = new ReadinessTracker(survey, map, Set.copyOf(started()), running(map));
         if (awaited.open().isEmpty()) {
             return true;
         }

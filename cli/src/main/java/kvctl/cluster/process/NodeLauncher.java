@@ -97,7 +97,7 @@ public final class NodeLauncher {
         if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(HEAP))) {
             words.removeIf(word -> word.startsWith("-Xms")); // It may be more than the user's heap has.
         }
-        new StartArchive(env, jar()).nodeFlag().ifPresent(words::add);
+        new CdsArchive(env, jar()).nodeFlag().ifPresent(words::add);
         if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(COLLECTOR))) {
             words.removeIf(word -> word.matches(COLLECTOR)); // Java takes no two.
         }
@@ -114,7 +114,7 @@ public final class NodeLauncher {
             ClusterDir.writeAtomically(out, new byte[0]);
         }
         if (topology.program() != null) {
-            return new StageLauncher(dir).start(node.name(), java(topology, node));
+            return new ProgramHostLauncher(dir).start(node.name(), java(topology, node));
         }
         List<String> words =
                 new ArrayList<>(List.of("/bin/sh", "-c", launch.launcher().isPresent() ? SHIELD : SESSION, "sh"));

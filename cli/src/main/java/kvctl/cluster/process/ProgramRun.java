@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
-import kvctl.cluster.local.StageDir;
+import kvctl.cluster.local.ProgramHostDir;
 import kvctl.node.external.ProgramDiagnostic;
 import kvctl.node.external.ProgramHost;
 import kvctl.node.external.ProgramNode;
@@ -123,7 +123,7 @@ final class ProgramRun {
             if (!isWanted) {
                 tell(problem != null ? problem : command.whyEnded(node, code, hasBegun, lastLines()));
             }
-            Files.writeString(StageDir.of(dir).exitFile(node), process.pid() + " " + code + "\n");
+            Files.writeString(ProgramHostDir.of(dir).exitFile(node), process.pid() + " " + code + "\n");
         } catch (IOException | UncheckedIOException | InterruptedException e) {
             System.err.println("The end of " + node + " could not be written down: " + e);
         } finally {

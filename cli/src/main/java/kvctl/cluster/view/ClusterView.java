@@ -97,7 +97,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
                                     node.isUp() && !node.status().faults().isEmpty())
                             .map(node -> node.place().nodeId())
                             .toList();
-                    return Walls.ask(client, faulty, nodeMs).thenApply(made -> new ClusterView(map, view.nodes, made));
+                    return Partitions.ask(client, faulty, nodeMs)
+                            .thenApply(made -> new ClusterView(map, view.nodes, made));
                 });
     }
 
@@ -153,7 +154,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
 
     /** What the group can still decide. */
     public QuorumHealth quorum(ShardMap.Group group) {
-        return QuorumHealth.of(group, replicas(group.groupId()), Walls.rules(inForce, false));
+        return QuorumHealth.of(group, replicas(group.groupId()), Partitions.rules(inForce, false));
     }
 
     /** The leader's id, 0 if there is none. */
@@ -190,8 +191,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
                 .filter(id -> node(id) != null && node(id).isUp())
                 .toList();
         return able.size() >= group.majority()
-                        && QuorumHealth.mostTogether(Walls.rules(inForce, isLate), able) < group.majority()
-                ? Walls.between(inForce, isLate, able)
+                        && QuorumHealth.mostTogether(Partitions.rules(inForce, isLate), able) < group.majority()
+                ? Partitions.between(inForce, isLate, able)
                 : List.of();
     }
 
@@ -219,8 +220,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
     }
 
     /** Groups most of whose disks are lost. */
-    public Lost lost() {
-        return Lost.of(this);
+    public LostQuorums lost() {
+        return LostQuorums.of(this);
     }
 
     /** Every node answers, every group (the controller too) has a leader, and all its replicas follow it closely. */
@@ -261,7 +262,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
                 int leaderId = leader.place().nodeId();
                 if (replica == null
                         || replica.leaderId() != leaderId
-                        || Walls.silence(Walls.rules(inForce, false), leaderId, nodeId)) { // It will notice that soon.
+                        || Partitions.silence(
+                                Partitions.rules(inForce, false), leaderId, nodeId)) { // It will notice that soon.
                     return (node == null ? "node " + nodeId : node.place().name()) + " does not follow "
                             + leader.place().name() + " in " + group.name();
                 }

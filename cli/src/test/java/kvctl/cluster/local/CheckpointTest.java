@@ -33,8 +33,8 @@ final class CheckpointTest {
     @BeforeEach
     void makeACluster() throws IOException {
         dir = ClusterDir.of(home, "demo");
-        Recorded.write(dir, TOPOLOGY);
-        dir.write(Recorded.endpoints(TOPOLOGY, 1));
+        StoredTopology.write(dir, TOPOLOGY);
+        dir.write(StoredTopology.endpoints(TOPOLOGY, 1));
         write("then");
         Files.writeString(Files.createDirectories(dir.logDir("n1")).resolve("node.log"), "1");
     }
@@ -49,7 +49,7 @@ final class CheckpointTest {
 
     private Checkpoint save(String name) throws IOException {
         Checkpoint checkpoint = Checkpoint.of(dir, name);
-        try (Draft draft = new Draft(dir, () -> {})) {
+        try (StagingDirectory draft = new StagingDirectory(dir, () -> {})) {
             draft.copyNodes(NODES);
             draft.keepAs(
                     checkpoint,
@@ -112,7 +112,7 @@ final class CheckpointTest {
             write("then");
             Checkpoint checkpoint = save("at-" + steps);
             write("now");
-            Draft draft = new Draft(dir, () -> {});
+            StagingDirectory draft = new StagingDirectory(dir, () -> {});
             draft.fill(checkpoint, TOPOLOGY);
             assertThat(Swap.finish(dir)).as("nothing is decided yet").isEmpty();
             assertIs("now");
@@ -139,7 +139,7 @@ final class CheckpointTest {
 
     @Test
     void aHalfWrittenOneDoesNotCountAndIsInNobodysWay() throws IOException {
-        new Draft(dir, () -> {}).copyNodes(NODES);
+        new StagingDirectory(dir, () -> {}).copyNodes(NODES);
         assertThat(Checkpoint.all(dir)).isEmpty();
         assertThat(Checkpoint.unfinished(dir)).exists();
         assertThat(save("a").topology()).isEqualTo(TOPOLOGY);
@@ -155,7 +155,7 @@ final class CheckpointTest {
         Files.write(large, content);
         Files.setLastModifiedTime(large, FileTime.fromMillis(1_000_000));
         Checkpoint checkpoint = Checkpoint.of(dir, "a");
-        try (Draft draft = new Draft(dir, () -> {})) {
+        try (StagingDirectory draft = new StagingDirectory(dir, () -> {})) {
             draft.copyNodes(NODES);
             assertThat(draft.bytes()).as("holes take no room").isBetween(1L << 20, (1L << 20) + 1_000);
             Files.delete(env.resolve("0.xd"));
@@ -190,7 +190,7 @@ final class CheckpointTest {
         Files.write(file, "format=1".getBytes(UTF_8));
         assertThat(checkpoint.manifest().savedMs()).as("there is a copy").isEqualTo(1);
         Files.write(file, new byte[0]);
-        Files.write(Twin.copy(file), new byte[0]);
+        Files.write(MirroredFile.copy(file), new byte[0]);
         assertThatThrownBy(checkpoint::manifest).hasMessageContaining("Checkpoint 'a' is damaged");
     }
 }

@@ -78,7 +78,7 @@ class ClusterDirTest {
         dir.write(endpoints(2, "n1"));
         assertThat(dir.endpoints().startedMs()).isEqualTo(2);
         try (Stream<Path> paths = Files.list(dir.root())) {
-            assertThat(paths).containsExactlyInAnyOrder(dir.endpointsFile(), Twin.copy(dir.endpointsFile()));
+            assertThat(paths).containsExactlyInAnyOrder(dir.endpointsFile(), MirroredFile.copy(dir.endpointsFile()));
         }
     }
 
@@ -237,7 +237,7 @@ class ClusterDirTest {
     void nobodyLeadsAClusterThatIsDown() throws IOException {
         ClusterDir lab = ClusterDir.of(temp, "lab");
         lab.write(endpoints(1, "n1"));
-        Recorded.write(lab, Topology.parse("t", "cluster: lab\nnodes: { n1: }\ngroups: { g1: [n1] }\n"));
+        StoredTopology.write(lab, Topology.parse("t", "cluster: lab\nnodes: { n1: }\ngroups: { g1: [n1] }\n"));
         for (String node : List.of("leader-of:city", "follower:g1")) {
             assertThat(said("kill", node)).isEqualTo("No cluster 'lab' is running here.\nhint: kvctl cluster up lab\n");
         }

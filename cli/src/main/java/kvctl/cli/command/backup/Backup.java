@@ -19,7 +19,7 @@ import kvctl.client.Machines;
 import kvctl.client.Reads;
 import kvctl.client.Result;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.Lost;
+import kvctl.cluster.view.LostQuorums;
 import kvctl.protocol.Build;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Response;
@@ -95,7 +95,7 @@ public final class Backup implements Callable<Integer> {
         }
         long startNs = System.nanoTime();
         connection = shell.connection();
-        Releases.check(connection, "backup");
+        VersionCheck.check(connection, "backup");
         ClusterView view = from == null ? connection.view(null) : connection.viewForDecision();
         sources = from == null ? Map.of() : sources(view, ReadOptions.nodes(shell, from));
         allKeys = view.nodes().stream()
@@ -155,7 +155,7 @@ public final class Backup implements Callable<Integer> {
                     .filter(node -> view.leader(groupId) == null
                             || node.replica(groupId).is(Role.DIVERGED))
                     .toList();
-            Lost.keeper(apart, groupId)
+            LostQuorums.keeper(apart, groupId)
                     .ifPresent(node -> sources.put(groupId, node.place().nodeId()));
         }
         return sources;
@@ -201,7 +201,7 @@ public final class Backup implements Callable<Integer> {
     private void save(BackupWriter out) throws IOException {
         int shards = connection.freshMap().shardGroups().length;
         String cluster = connection.map().clusterId();
-        out.write(new Part.Head(cluster, Build.THIS.number(), System.currentTimeMillis(), shards));
+        out.write(new BackupBlock.Head(cluster, Build.THIS.number(), System.currentTimeMillis(), shards));
         for (int shard = 0; shard < shards; shard++) {
             savedKeys += save(shard, out);
         }
@@ -228,11 +228,11 @@ public final class Backup implements Callable<Integer> {
         Reads reads = source == 0 ? null : Reads.STALE;
         Result first = connection.ask(client -> client.with(reads).viewAsync(shard, source, 0, NOTHING));
         Response.ViewPage view = (Response.ViewPage) first.response();
-        out.write(new Part.Shard(shard, view.page().shardVersion()));
+        out.write(new BackupBlock.Shard(shard, view.page().shardVersion()));
         long keys = 0;
         while (true) {
             List<Response.Row> rows = view.page().rows();
-            out.write(new Part.Rows(rows));
+            out.write(new BackupBlock.Rows(rows));
             keys += rows.size();
             progress.at(savedKeys + keys, allKeys);
             if (!view.page().more()) {

@@ -25,8 +25,8 @@ final class BackupReader implements Closeable {
     BackupReader(InputStream in, String name) throws IOException {
         this.in = new BufferedInputStream(in, BUFFER_BYTES);
         this.name = name;
-        byte[] magic = this.in.readNBytes(Part.MAGIC.length);
-        if (!Arrays.equals(magic, Part.MAGIC)) {
+        byte[] magic = this.in.readNBytes(BackupBlock.MAGIC.length);
+        if (!Arrays.equals(magic, BackupBlock.MAGIC)) {
             throw unusable(name + " is not a backup made by kvctl, or its first line is damaged");
         }
         at = magic.length;
@@ -47,15 +47,15 @@ final class BackupReader implements Closeable {
      *
      * @throws UserException naming the place, if the file is damaged or cut off there
      */
-    Part next() throws IOException {
+    BackupBlock next() throws IOException {
         if (ended) {
             if (in.read() >= 0) {
                 throw unusable(name + " has extra data after its end, at byte " + at);
             }
             return null;
         }
-        byte[] header = in.readNBytes(Part.HEADER_BYTES);
-        if (header.length < Part.HEADER_BYTES) {
+        byte[] header = in.readNBytes(BackupBlock.HEADER_BYTES);
+        if (header.length < BackupBlock.HEADER_BYTES) {
             throw cutOff();
         }
         try {
@@ -69,13 +69,13 @@ final class BackupReader implements Closeable {
             if (body.length < length) {
                 throw cutOff();
             }
-            if (Part.crc(number, body, 0, length) != crc) {
+            if (BackupBlock.crc(number, body, 0, length) != crc) {
                 throw damaged();
             }
-            Part part = Part.read(body);
+            BackupBlock part = BackupBlock.read(body);
             number++;
-            at += Part.HEADER_BYTES + length;
-            ended = part instanceof Part.End;
+            at += BackupBlock.HEADER_BYTES + length;
+            ended = part instanceof BackupBlock.End;
             return part;
         } catch (ProtocolException e) {
             throw unusable(name + " was written by a release that this one can't read: " + e.getMessage());

@@ -4,14 +4,14 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
-import kvctl.cli.core.output.WholeFile;
+import kvctl.cli.core.output.AtomicOutputStream;
 
 /** Writes a backup: onto a stream, or into a file that gets its name when it is whole. */
 final class BackupWriter implements Closeable {
     private final OutputStream out;
 
     /** Null: the stream stays open. */
-    private final WholeFile file;
+    private final AtomicOutputStream file;
 
     private long number;
     private long bytes;
@@ -21,15 +21,15 @@ final class BackupWriter implements Closeable {
         this(out, null);
     }
 
-    private BackupWriter(OutputStream out, WholeFile file) throws IOException {
+    private BackupWriter(OutputStream out, AtomicOutputStream file) throws IOException {
         this.out = out;
         this.file = file;
-        out.write(Part.MAGIC);
-        bytes = Part.MAGIC.length;
+        out.write(BackupBlock.MAGIC);
+        bytes = BackupBlock.MAGIC.length;
     }
 
     static BackupWriter to(Path file) throws IOException {
-        WholeFile whole = WholeFile.to(file);
+        AtomicOutputStream whole = AtomicOutputStream.to(file);
         return new BackupWriter(whole, whole);
     }
 
@@ -38,7 +38,7 @@ final class BackupWriter implements Closeable {
         return bytes;
     }
 
-    void write(Part part) throws IOException {
+    void write(BackupBlock part) throws IOException {
         byte[] next = part.toBytes(number++);
         out.write(next);
         bytes += next.length;
@@ -46,7 +46,7 @@ final class BackupWriter implements Closeable {
 
     /** Writes the end. */
     void end() throws IOException {
-        write(new Part.End());
+        write(new BackupBlock.End());
         out.flush();
         if (file != null) {
             file.end();

@@ -67,7 +67,7 @@ public final class Restore implements Callable<Integer> {
 
     private Connection connection;
     private BackupProgress progress;
-    private Content content;
+    private BackupSummary content;
     private int shards;
     private long versionFloor;
     private long sent;
@@ -95,9 +95,9 @@ public final class Restore implements Callable<Integer> {
                 file.equals("-") || Files.exists(given) && !Files.isRegularFile(given) && !Files.isDirectory(given);
         Path input = isStream ? spooled() : given;
         try {
-            content = Content.check(input, file);
+            content = BackupSummary.check(input, file);
             connection = shell.connection();
-            Releases.check(connection, "restore");
+            VersionCheck.check(connection, "restore");
             shards = connection.freshMap().shardGroups().length;
             checkCluster();
             versionFloor = VersionFloor.next(content.version(), System.currentTimeMillis());

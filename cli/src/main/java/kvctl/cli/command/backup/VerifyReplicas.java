@@ -55,7 +55,7 @@ public final class VerifyReplicas implements Callable<Integer> {
     public Integer call() {
         long startNs = System.nanoTime();
         connection = shell.connection();
-        Releases.check(connection, "cluster verify");
+        VersionCheck.check(connection, "cluster verify");
         ShardMap map = connection.freshMap();
         if (map.moves() > 0) {
             throw new UserException(

@@ -3,7 +3,7 @@ package kvctl.cli.command.checkpoint;
 import java.io.IOException;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.cluster.ClusterLock;
-import kvctl.cli.core.output.Question;
+import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.Checkpoint;
 import kvctl.cluster.local.ClusterDir;
@@ -43,7 +43,7 @@ final class CheckpointDeleteCommand implements Callable<Integer> {
         ClusterDir dir = ClusterDir.selected(
                 Home.of(shell.console().env()), shell.settings().cluster());
         Checkpoint checkpoint = Checkpoint.known(dir, name);
-        if (!yes && !Question.yes(shell.console(), "Delete checkpoint '" + name + "' of '" + dir.name() + "'?")) {
+        if (!yes && !ConfirmPrompt.yes(shell.console(), "Delete checkpoint '" + name + "' of '" + dir.name() + "'?")) {
             throw new UserException(
                     ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");
         }

@@ -5,11 +5,11 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.cluster.ClusterLock;
-import kvctl.cli.command.cluster.Starts;
+import kvctl.cli.command.cluster.NodeStarter;
 import kvctl.cli.command.cluster.UpPlan;
 import kvctl.cli.command.node.ProcessCommand;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Question;
+import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.Checkpoint;
@@ -19,8 +19,8 @@ import kvctl.cluster.local.Home;
 import kvctl.cluster.local.Manifest;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.Swap;
-import kvctl.cluster.process.Fleet;
-import kvctl.cluster.process.Leftover;
+import kvctl.cluster.process.OrphanProcess;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.protocol.ShardMap;
@@ -71,14 +71,14 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = Starts.waitMs(shell, wait);
+        long waitMs = NodeStarter.waitMs(shell, wait);
         ClusterDir dir = ClusterDir.selected(
                 Home.of(shell.console().env()), shell.settings().cluster());
         Checkpoint checkpoint = Checkpoint.known(dir, name);
         Manifest manifest = checkpoint.manifest();
         String saved = Instant.ofEpochMilli(manifest.savedMs()).toString();
         if (!yes
-                && !Question.yes(
+                && !ConfirmPrompt.yes(
                         shell.console(),
                         "Everything written to '" + dir.name() + "' since " + saved + " will be lost.")) {
             throw new UserException(
@@ -113,7 +113,7 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
         }
         boolean isDone = false;
         try {
-            new Restaging(new Starts(shell, dir, topology), manifest, waitMs)
+            new CheckpointRestorer(new NodeStarter(shell, dir, topology), manifest, waitMs)
                     .run(newest == null ? 0 : newest.revision());
             isDone = true;
         } finally {
@@ -129,13 +129,13 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
     private void swap(ClusterDir dir, Swap swap, List<String> nodes) throws IOException {
         boolean isDone = false;
         try {
-            Fleet fleet = new Fleet(dir);
+            ProcessManager fleet = new ProcessManager(dir);
             fleet.kill(nodes);
             fleet.endStage(); // What programs have said since would be held against them.
-            List<Leftover> running = Leftover.all();
+            List<OrphanProcess> running = OrphanProcess.all();
             for (String node : nodes) {
                 for (ProcessRef process : fleet.unrecorded(node, running)) {
-                    Fleet.end(process, 0);
+                    ProcessManager.end(process, 0);
                 }
             }
             swap.run();

@@ -13,7 +13,7 @@ import java.util.stream.Collectors;
 import kvctl.cli.command.cluster.ClusterLock;
 import kvctl.cli.command.node.NodeAddCommand;
 import kvctl.cli.command.node.ProcessCommand;
-import kvctl.cli.core.options.Places;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
@@ -21,7 +21,6 @@ import kvctl.cluster.RunningFaults.Answer;
 import kvctl.cluster.RunningFaults.Question;
 import kvctl.cluster.local.Checkpoint;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Draft;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.Home;
 import kvctl.cluster.local.Launch;
@@ -29,9 +28,10 @@ import kvctl.cluster.local.Manifest;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.process.Fleet;
-import kvctl.cluster.process.Leftover;
-import kvctl.cluster.process.Standstill;
+import kvctl.cluster.local.StagingDirectory;
+import kvctl.cluster.process.OrphanProcess;
+import kvctl.cluster.process.ProcessFreezer;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Fault;
@@ -96,10 +96,10 @@ final class CheckpointSaveCommand implements Callable<Integer> {
         Launch launch = dir.launch().orElse(Launch.PLAIN);
         Manifest manifest;
         long stoodMs;
-        try (Draft draft = new Draft(dir, () -> shell.pause(0))) {
+        try (StagingDirectory draft = new StagingDirectory(dir, () -> shell.pause(0))) {
             draft.copyNodes(nodes);
             long savedMs = System.currentTimeMillis();
-            try (Standstill standstill = new Standstill(processes(dir, running), topology.program() != null)) {
+            try (ProcessFreezer standstill = new ProcessFreezer(processes(dir, running), topology.program() != null)) {
                 draft.copyNodes(nodes);
                 stoodMs = standstill.ms();
             }
@@ -177,8 +177,8 @@ final class CheckpointSaveCommand implements Callable<Integer> {
 
     /** A node that a command started and could not write down would go on writing what is copied. */
     private static void refuseUnknown(ClusterDir dir, List<String> nodes) {
-        Fleet fleet = new Fleet(dir);
-        List<Leftover> running = Leftover.all();
+        ProcessManager fleet = new ProcessManager(dir);
+        List<OrphanProcess> running = OrphanProcess.all();
         for (String node : nodes) {
             for (ProcessRef process : fleet.unrecorded(node, running)) {
                 throw new UserException(
@@ -232,7 +232,7 @@ final class CheckpointSaveCommand implements Callable<Integer> {
     private List<Request.InjectFault> faults(List<Endpoints.Node> running) {
         Map<String, FaultStatus> found = new LinkedHashMap<>();
         Map<String, Set<Fault>> rules = new LinkedHashMap<>();
-        Places places = new Places(shell);
+        NodeResolver places = new NodeResolver(shell);
         List<Question> questions = running.stream()
                 .filter(node -> places.nodes().contains(node.name())) // A node that is cut off may not know a new one.
                 .map(node -> new Question(node.name(), new Request.ListFaults()))

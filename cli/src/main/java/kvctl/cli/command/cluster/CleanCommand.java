@@ -14,7 +14,7 @@ import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Question;
+import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.Checkpoint;
@@ -23,8 +23,8 @@ import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.Home;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.process.Fleet;
-import kvctl.cluster.process.Leftover;
+import kvctl.cluster.process.OrphanProcess;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -72,7 +72,7 @@ final class CleanCommand implements Callable<Integer> {
             finds.addAll(unfinished(dir));
         }
         boolean ask = !dryRun && !yes && finds.stream().anyMatch(Find::asks);
-        if (ask && !Question.yes(shell.console(), question(finds))) {
+        if (ask && !ConfirmPrompt.yes(shell.console(), question(finds))) {
             throw new UserException(
                     ExitCode.UNSAFE,
                     "Not confirmed: nothing was removed.",
@@ -107,11 +107,11 @@ final class CleanCommand implements Callable<Integer> {
         Set<Long> known = new HashSet<>();
         for (ClusterDir dir : ClusterDir.all(home)) {
             if (dir.exists()) {
-                Fleet fleet = new Fleet(dir);
+                ProcessManager fleet = new ProcessManager(dir);
                 dir.endpoints().nodes().forEach(node -> known.add(fleet.pid(node.name())));
             }
         }
-        return Leftover.all().stream()
+        return OrphanProcess.all().stream()
                 .filter(found -> found.dataDir().startsWith(home) && !known.contains(found.pid()))
                 .map(found ->
                         new Find("process " + found.pid(), found.dataDir().toString(), () -> end(found.pid()), true))
@@ -121,7 +121,7 @@ final class CleanCommand implements Callable<Integer> {
     private static void end(long pid) throws IOException {
         ProcessRef process = ProcessRef.of(pid).orElse(null);
         if (process != null) {
-            Fleet.end(process, DownCommand.STOP_MS);
+            ProcessManager.end(process, DownCommand.STOP_MS);
         }
     }
 

@@ -7,15 +7,15 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Question;
+import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.Home;
-import kvctl.cluster.process.Fleet;
+import kvctl.cluster.process.CdsArchive;
 import kvctl.cluster.process.NodeLauncher;
-import kvctl.cluster.process.StartArchive;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -76,7 +76,7 @@ public final class DownCommand implements Callable<Integer> {
         if (purge && !yes && !dirs.isEmpty()) {
             confirm(dirs);
         }
-        Optional<ClusterDir> before = Current.of(shell);
+        Optional<ClusterDir> before = CurrentCluster.of(shell);
         int code = 0;
         try (Rows rows = shell.rows(
                 "cluster-down",
@@ -96,14 +96,14 @@ public final class DownCommand implements Callable<Integer> {
                 }
             }
         }
-        Current.tell(shell, before, Current.of(shell));
+        CurrentCluster.tell(shell, before, CurrentCluster.of(shell));
         buildArchives(shell);
         return code;
     }
 
     /** Once the nodes have stopped: while they run, it would take half of a small machine from them. */
     static void buildArchives(Shell shell) {
-        new StartArchive(shell.console().env(), NodeLauncher.jar()).buildLater();
+        new CdsArchive(shell.console().env(), NodeLauncher.jar()).buildLater();
     }
 
     private static void requireOne(Path home) {
@@ -116,7 +116,7 @@ public final class DownCommand implements Callable<Integer> {
     }
 
     private Rows down(ClusterDir dir, Rows rows) throws IOException {
-        Fleet fleet = new Fleet(dir);
+        ProcessManager fleet = new ProcessManager(dir);
         List<String> alive = fleet.alive(
                 dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList());
         dir.forgetLaunch();
@@ -132,7 +132,7 @@ public final class DownCommand implements Callable<Integer> {
     private void confirm(List<ClusterDir> dirs) {
         String names = String.join(
                 ", ", dirs.stream().map(dir -> "'" + dir.name() + "'").toList());
-        if (!Question.yes(shell.console(), "Delete all data of " + names + "?")) {
+        if (!ConfirmPrompt.yes(shell.console(), "Delete all data of " + names + "?")) {
             throw new UserException(
                     ExitCode.UNSAFE, "Not confirmed: nothing was stopped or deleted.", "--yes deletes without asking");
         }

@@ -11,9 +11,9 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.local.StageDir;
-import kvctl.cluster.process.Fleet;
+import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.process.NodeWatch;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.process.Started;
 import kvctl.node.external.ProgramDiagnostic;
 import kvctl.node.topology.Topology;
@@ -29,9 +29,9 @@ final class Foreground {
     private final Shell shell;
     private final UpPlan plan;
     private final Map<Topology.Node, Started> processes;
-    private final Interrupts interrupts;
+    private final SignalHandler interrupts;
 
-    Foreground(Shell shell, UpPlan plan, Map<Topology.Node, Started> processes, Interrupts interrupts) {
+    Foreground(Shell shell, UpPlan plan, Map<Topology.Node, Started> processes, SignalHandler interrupts) {
         this.shell = shell;
         this.plan = plan;
         this.processes = processes;
@@ -71,7 +71,7 @@ final class Foreground {
         try {
             long toldMs = System.currentTimeMillis();
             while (!interrupts.await(STEP_MS)) {
-                for (ProgramDiagnostic remark : StageDir.of(plan.dir()).remarks(toldMs + 1)) {
+                for (ProgramDiagnostic remark : ProgramHostDir.of(plan.dir()).remarks(toldMs + 1)) {
                     shell.note(remark.told());
                     toldMs = remark.atMs();
                 }
@@ -92,7 +92,7 @@ final class Foreground {
             return code;
         }
         long startNs = System.nanoTime();
-        Fleet fleet = new Fleet(plan.dir());
+        ProcessManager fleet = new ProcessManager(plan.dir());
         List<String> alive = fleet.alive(plan.names());
         if (!alive.isEmpty()) {
             shell.note("Stopping " + String.join(", ", alive) + " ...");
@@ -105,7 +105,7 @@ final class Foreground {
         }
         fleet.endStage();
         plan.dir().forgetLaunch();
-        Current.tell(shell, Optional.of(plan.dir()), Current.of(shell));
+        CurrentCluster.tell(shell, Optional.of(plan.dir()), CurrentCluster.of(shell));
         return code;
     }
 

@@ -12,7 +12,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.Home;
 import kvctl.cluster.local.Launch;
-import kvctl.cluster.process.Fleet;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.text.FileError;
 import picocli.CommandLine.Command;
 
@@ -31,7 +31,7 @@ final class ListCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         Path home = Home.of(shell.console().env());
-        ClusterDir current = Current.of(shell).orElse(null);
+        ClusterDir current = CurrentCluster.of(shell).orElse(null);
         try (Rows rows = shell.rows(
                 "cluster-list",
                 Column.text("current").as(""),
@@ -55,7 +55,7 @@ final class ListCommand implements Callable<Integer> {
             Endpoints endpoints = dir.endpoints();
             List<String> names =
                     endpoints.nodes().stream().map(Endpoints.Node::name).toList();
-            int running = new Fleet(dir).alive(names).size();
+            int running = new ProcessManager(dir).alive(names).size();
             String mode = running == 0
                     ? "down"
                     : dir.launch().flatMap(Launch::launcher).isPresent() ? "foreground" : "detached";

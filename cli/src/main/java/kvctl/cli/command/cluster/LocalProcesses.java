@@ -7,26 +7,26 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.RunningCluster;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Home;
-import kvctl.cluster.local.Recorded;
-import kvctl.cluster.process.Fleet;
+import kvctl.cluster.local.StoredTopology;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.node.topology.Topology;
 
 /** The nodes of a shell's cluster if it runs on this machine, killed and started as the commands do it, with their errors. */
 public record LocalProcesses(Shell shell) implements RunningCluster.Processes {
     @Override
     public void kill(Collection<String> nodes) {
-        holding(dir -> new Fleet(dir).kill(List.copyOf(nodes)));
+        holding(dir -> new ProcessManager(dir).kill(List.copyOf(nodes)));
     }
 
     @Override
     public void start(Collection<String> nodes) {
         holding(dir -> {
-            Topology topology = Recorded.read(dir);
+            Topology topology = StoredTopology.read(dir);
             List<Topology.Node> down = nodes.stream()
                     .filter(node -> !dir.state(node).alive())
                     .map(topology::node)
                     .toList();
-            new Starts(shell, dir, topology).start(down, 0);
+            new NodeStarter(shell, dir, topology).start(down, 0);
         });
     }
 

@@ -8,8 +8,8 @@ import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.process.CdsArchive;
 import kvctl.cluster.process.NodeLauncher;
-import kvctl.cluster.process.StartArchive;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -32,7 +32,7 @@ final class SetupCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        StartArchive archive = new StartArchive(shell.console().env(), NodeLauncher.jar());
+        CdsArchive archive = new CdsArchive(shell.console().env(), NodeLauncher.jar());
         try {
             archive.build();
         } catch (IOException e) {

@@ -17,10 +17,10 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Home;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.local.StageDir;
+import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.process.Boot;
-import kvctl.cluster.process.Fleet;
 import kvctl.cluster.process.NodeLauncher;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.process.ProgramCommand;
 import kvctl.node.topology.Program;
 import kvctl.node.topology.Topology;
@@ -131,12 +131,12 @@ final class UpCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = Starts.waitMs(shell, wait);
+        long waitMs = NodeStarter.waitMs(shell, wait);
         Path home = Home.of(shell.console().env());
         if (apply && file == null) {
             throw UserException.usage("--apply needs the topology: -f FILE.", null);
         }
-        Edited edited = file == null ? null : Edited.of(home, file, wanted(home), apply);
+        TopologyDiff edited = file == null ? null : TopologyDiff.of(home, file, wanted(home), apply);
         if (edited != null) {
             return change(edited);
         }
@@ -152,9 +152,9 @@ final class UpCommand implements Callable<Integer> {
         if (dryRun) {
             return showPlan(plan);
         }
-        Fleet fleet = new Fleet(plan.dir());
-        Optional<ClusterDir> before = Current.of(shell);
-        try (Interrupts interrupts = new Interrupts(shell.console().isProcess(), () -> giveUp(fleet, plan))) {
+        ProcessManager fleet = new ProcessManager(plan.dir());
+        Optional<ClusterDir> before = CurrentCluster.of(shell);
+        try (SignalHandler interrupts = new SignalHandler(shell.console().isProcess(), () -> giveUp(fleet, plan))) {
             BootProgress progress = new BootProgress(shell);
             // Another command may be starting it just now: what is to be done is known when that one is through.
             Boot boot = ClusterLock.holding(
@@ -172,7 +172,7 @@ final class UpCommand implements Callable<Integer> {
     }
 
     /** What follows when its nodes answer. Those groups serve that have leaders, also if others never get one. */
-    private int goOn(UpPlan plan, Boot boot, Optional<ClusterDir> before, long readyMs, Interrupts interrupts)
+    private int goOn(UpPlan plan, Boot boot, Optional<ClusterDir> before, long readyMs, SignalHandler interrupts)
             throws IOException {
         Settings follow = shell.base().withCluster(plan.dir().name());
         if (shell.isRepl()) {
@@ -182,7 +182,7 @@ final class UpCommand implements Callable<Integer> {
         if (code == 0) {
             show(plan, boot.groups(), readyMs);
         }
-        Current.tell(shell, before, Current.of(shell));
+        CurrentCluster.tell(shell, before, CurrentCluster.of(shell));
         shell.base(follow); // What follows in a script means it, whatever $KVCTL_CLUSTER says.
         if (detach) {
             return code;
@@ -203,7 +203,7 @@ final class UpCommand implements Callable<Integer> {
         return new UserException(lack.code(), lack.getMessage() + " Its nodes keep running.", lack.hint(), lack);
     }
 
-    private int change(Edited edited) throws IOException {
+    private int change(TopologyDiff edited) throws IOException {
         if (dryRun) {
             return edited.show(shell);
         }
@@ -215,7 +215,7 @@ final class UpCommand implements Callable<Integer> {
 
     private UpPlan plan(Path home, String clusterName) {
         Program asked = program.program(wait == null ? 0 : Durations.parseMs(wait));
-        return UpPlan.of(home, new UpPlan.Wish(file, clusterName, nodes, groups, basePort, asked));
+        return UpPlan.of(home, new UpPlan.UpRequest(file, clusterName, nodes, groups, basePort, asked));
     }
 
     /** Null: as the file says, or whichever is there. */
@@ -237,8 +237,8 @@ final class UpCommand implements Callable<Integer> {
     }
 
     /** @return null if a signal ended it, or all runs already as it should */
-    private Boot start(UpPlan asked, long waitMs, Interrupts interrupts, BootProgress progress) throws IOException {
-        Fleet fleet = new Fleet(asked.dir());
+    private Boot start(UpPlan asked, long waitMs, SignalHandler interrupts, BootProgress progress) throws IOException {
+        ProcessManager fleet = new ProcessManager(asked.dir());
         if (isUp(asked, fleet)) {
             show(asked, asked.topology().groups().size(), 0);
             return null;
@@ -251,7 +251,7 @@ final class UpCommand implements Callable<Integer> {
             shell.note("Starting '" + own.command() + "' in " + own.folder()
                     + ". It can do whatever you can: kvctl does not confine it.");
         }
-        Topology now = Starts.forget(
+        Topology now = NodeStarter.forget(
                 shell,
                 asked.dir(),
                 asked.topology(),
@@ -285,7 +285,7 @@ final class UpCommand implements Callable<Integer> {
     }
 
     /** @throws UserException if it runs in another way than this command wants it */
-    private boolean isUp(UpPlan plan, Fleet fleet) {
+    private boolean isUp(UpPlan plan, ProcessManager fleet) {
         List<String> alive = fleet.alive(plan.names());
         if (alive.isEmpty()) {
             return false;
@@ -311,7 +311,7 @@ final class UpCommand implements Callable<Integer> {
                         + " stops it; --name NAME with --base-port PORT starts another one beside it");
     }
 
-    private void giveUp(Fleet fleet, UpPlan plan) {
+    private void giveUp(ProcessManager fleet, UpPlan plan) {
         try {
             fleet.kill(isStarting ? plan.names() : List.of());
             if (isStarting && plan.topology().program() != null) {
@@ -326,7 +326,7 @@ final class UpCommand implements Callable<Integer> {
     private void show(UpPlan plan, int groups, long readyMs) {
         ClusterDir dir = plan.dir();
         Topology topology = plan.topology();
-        Fleet fleet = new Fleet(dir);
+        ProcessManager fleet = new ProcessManager(dir);
         if (readyMs > 0) {
             String shards = ", " + Words.count(groups, "group") + ", " + Words.count(topology.shards(), "shard");
             shell.note(String.format(
@@ -346,7 +346,7 @@ final class UpCommand implements Callable<Integer> {
         }
         shell.note("data  " + dir.dataDir("NODE"));
         shell.note("logs  " + NodeLauncher.logFile(dir, "NODE"));
-        String option = Current.of(shell).filter(dir::equals).isPresent() ? "" : " -c " + dir.name();
+        String option = CurrentCluster.of(shell).filter(dir::equals).isPresent() ? "" : " -c " + dir.name();
         shell.note("next  kvctl" + option + " put city Delhi");
         shell.note("      kvctl" + option + " ui");
         shell.note(
@@ -355,7 +355,7 @@ final class UpCommand implements Callable<Integer> {
                         : "      kvctl" + option + " check run --nemesis "
                                 + (topology.program().keepsData() ? "kill," : "") + "partition");
         shell.note("      kvctl cluster down " + dir.name());
-        StageDir.of(dir).remarks(0).forEach(remark -> shell.console().note(remark.text()));
+        ProgramHostDir.of(dir).remarks(0).forEach(remark -> shell.console().note(remark.text()));
     }
 
     private int showPlan(UpPlan plan) {

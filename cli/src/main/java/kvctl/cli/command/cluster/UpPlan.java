@@ -11,9 +11,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
-import kvctl.cluster.local.Recorded;
-import kvctl.cluster.local.StageDir;
-import kvctl.cluster.process.Leftover;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.local.StoredTopology;
+import kvctl.cluster.process.OrphanProcess;
 import kvctl.cluster.process.PortHolder;
 import kvctl.cluster.view.Poll;
 import kvctl.node.auth.BindSafetyCheck;
@@ -47,14 +47,14 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
      * @param name of the cluster, over the one in the file
      * @param program that the nodes are to run, without a file
      */
-    record Wish(Path file, String name, Integer nodes, Integer groups, Integer basePort, Program program) {
+    record UpRequest(Path file, String name, Integer nodes, Integer groups, Integer basePort, Program program) {
         boolean nothingOfTheShape() {
             return file == null && nodes == null && groups == null && basePort == null && program == null;
         }
     }
 
     /** @throws UserException if the wish contradicts itself, the file, or the data that the cluster already has */
-    static UpPlan of(Path home, Wish wish) {
+    static UpPlan of(Path home, UpRequest wish) {
         if (wish.file() != null && (wish.nodes() != null || wish.groups() != null || wish.basePort() != null)) {
             throw UserException.usage(
                     "--nodes, --groups and --base-port can't be combined with a topology file.", null);
@@ -72,7 +72,7 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
                     : asked != null ? asked.cluster() : wish.nothingOfTheShape() ? current(home) : usual;
             ClusterDir dir = ClusterDir.of(home, name);
             boolean known = dir.exists();
-            Topology recorded = known ? Recorded.read(dir) : null;
+            Topology recorded = known ? StoredTopology.read(dir) : null;
             if (known && wish.nothingOfTheShape()) {
                 return new UpPlan(dir, recorded, true);
             }
@@ -80,8 +80,8 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
             if (known && topology.program() != null && recorded.program() != null && !hasData(dir, recorded)) {
                 return new UpPlan(dir, topology, true); // Nothing is lost if it gets other nodes.
             }
-            if (known && !sameMembers(topology, recorded) && !Edited.isDone(dir, topology)) {
-                throw new Unfit(home, dir, recorded, topology).error(wish);
+            if (known && !sameMembers(topology, recorded) && !TopologyDiff.isDone(dir, topology)) {
+                throw new TopologyMismatch(home, dir, recorded, topology).error(wish);
             }
             return new UpPlan(dir, known ? grown(recorded, topology) : topology, known);
         } catch (TopologyException e) {
@@ -114,7 +114,7 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
         }
     }
 
-    private static Topology defaults(String name, Wish wish, Topology recorded) {
+    private static Topology defaults(String name, UpRequest wish, Topology recorded) {
         int basePort = wish.basePort() != null
                 ? wish.basePort()
                 : recorded != null
@@ -171,14 +171,14 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
     }
 
     boolean sameAsRecorded() {
-        return known && Recorded.read(dir).equals(topology);
+        return known && StoredTopology.read(dir).equals(topology);
     }
 
     /** Writes down what is about to be started, for every other command. */
     void record(Launch launch) throws IOException {
-        Recorded.write(dir, topology);
+        StoredTopology.write(dir, topology);
         dir.makeToken();
-        dir.write(Recorded.endpoints(topology, System.currentTimeMillis()));
+        dir.write(StoredTopology.endpoints(topology, System.currentTimeMillis()));
         dir.write(launch);
     }
 
@@ -199,7 +199,7 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
             throw new UserException(ExitCode.CONFIG, exposed, null);
         }
         Path data = dir.dataDir(node.name());
-        Optional<Leftover> owner = Leftover.of(data);
+        Optional<OrphanProcess> owner = OrphanProcess.of(data);
         if (owner.isPresent()) {
             throw new UserException(
                     ExitCode.CONFIG,
@@ -214,7 +214,7 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
     /** A stage closes a node's port a moment after the program has ended, and says itself if it can't have it again. */
     private static boolean isOnStage(ClusterDir dir) {
         try {
-            return StageDir.of(dir).process().isPresent();
+            return ProgramHostDir.of(dir).process().isPresent();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

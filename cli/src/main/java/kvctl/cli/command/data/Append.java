@@ -39,7 +39,7 @@ public final class Append implements Callable<Integer> {
     private String value;
 
     @Mixin
-    private final ValueWord from = new ValueWord();
+    private final ValueArgument from = new ValueArgument();
 
     @Mixin
     private final RequestOption request = new RequestOption();
@@ -54,7 +54,7 @@ public final class Append implements Callable<Integer> {
     @Override
     public Integer call() {
         byte[] k = Keys.of(key);
-        ValueWord.tellUnseen(shell, key, value);
+        ValueArgument.tellUnseen(shell, key, value);
         byte[] v = from.read(shell, spec, value);
         return new Write(Op.APPEND, k, 0, v, request.id(), ack.of(shell)).run(shell);
     }

@@ -54,7 +54,7 @@ public final class Cas implements Callable<Integer> {
     private String value;
 
     @Mixin
-    private final ValueWord from = new ValueWord();
+    private final ValueArgument from = new ValueArgument();
 
     @Mixin
     private final TtlOption ttl = new TtlOption();
@@ -73,7 +73,7 @@ public final class Cas implements Callable<Integer> {
     @Override
     public Integer call() {
         byte[] k = Keys.of(key);
-        ValueWord.tellUnseen(shell, key, value);
+        ValueArgument.tellUnseen(shell, key, value);
         long ttlMs = ttl.ms(shell);
         byte[] v = from.read(shell, spec, value);
         if (shell.isOfPrograms()) {

@@ -3,12 +3,12 @@ package kvctl.cli.command.data;
 import java.util.List;
 import java.util.function.ToIntFunction;
 import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.Keys;
-import kvctl.cli.core.output.Question;
 import kvctl.cli.core.output.Rows;
-import kvctl.cli.core.shell.Ahead;
 import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.RequestPipeline;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Write;
 import kvctl.client.Result;
@@ -26,7 +26,7 @@ final class DeleteSeveral {
     private final Ack ack;
     private final boolean mustExist;
     private final Connection connection;
-    private final Ahead<byte[]> ahead;
+    private final RequestPipeline<byte[]> ahead;
     private long deleted;
     private long missing;
     private int code;
@@ -36,7 +36,7 @@ final class DeleteSeveral {
         this.ack = ack;
         this.mustExist = mustExist;
         this.connection = shell.client();
-        this.ahead = new Ahead<>(connection, this::count);
+        this.ahead = new RequestPipeline<>(connection, this::count);
     }
 
     /** Does it, and says what is known if the user ends the wait. */
@@ -72,7 +72,7 @@ final class DeleteSeveral {
         }
         connection.tellNone(count, words.get(0));
         boolean asks = count > 0 && !yes && shell.console().interactive();
-        if (asks && !Question.yes(shell.console(), "Delete " + number(count) + what + "?")) {
+        if (asks && !ConfirmPrompt.yes(shell.console(), "Delete " + number(count) + what + "?")) {
             throw new UserException(
                     ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");
         }

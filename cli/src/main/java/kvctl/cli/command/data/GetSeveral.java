@@ -8,9 +8,9 @@ import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.Keys;
 import kvctl.cli.core.output.Rows;
-import kvctl.cli.core.shell.Ahead;
 import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.RequestPipeline;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.Reads;
 import kvctl.client.Result;
@@ -40,7 +40,7 @@ final class GetSeveral {
     }
 
     private int run(List<byte[]> keys, Reads reads) {
-        Ahead<byte[]> ahead = new Ahead<>(connection, this::tell);
+        RequestPipeline<byte[]> ahead = new RequestPipeline<>(connection, this::tell);
         for (byte[] key : keys) {
             ahead.send(key, key, ANSWER_BYTES, () -> connection.getAsync(key, reads));
         }

@@ -49,7 +49,7 @@ public final class Incr implements Callable<Integer> {
     @Override
     public Integer call() {
         byte[] k = Keys.of(key);
-        ValueWord.tellUnseen(shell, key, null);
+        ValueArgument.tellUnseen(shell, key, null);
         Result result = shell.client().transact("incr", Txn.of(Txn.Write.incr(k, by)), request.id());
         Format format = shell.settings().format();
         if (format == Format.AUTO || format == Format.RAW) {

@@ -57,7 +57,7 @@ public final class Put implements Callable<Integer> {
     private String value;
 
     @Mixin
-    private final ValueWord from = new ValueWord();
+    private final ValueArgument from = new ValueArgument();
 
     @Option(
             names = "--if-version",
@@ -81,7 +81,7 @@ public final class Put implements Callable<Integer> {
     @Override
     public Integer call() {
         byte[] k = Keys.of(key);
-        ValueWord.tellUnseen(shell, key, value);
+        ValueArgument.tellUnseen(shell, key, value);
         long ttlMs = ttl.ms(shell);
         byte[] v = from.read(shell, spec, value);
         if (ifVersion != null) {

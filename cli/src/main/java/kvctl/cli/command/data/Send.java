@@ -3,8 +3,8 @@ package kvctl.cli.command.data;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.random.RandomGenerator;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.options.NodeSelector;
-import kvctl.cli.core.options.Places;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.Programs;
 import kvctl.protocol.ShardMap;
@@ -43,7 +43,7 @@ public final class Send implements Callable<Integer> {
                     "kvctl cluster up --program COMMAND");
         }
         String name = NodeSelector.isRole(node)
-                ? new NodeSelector(new Places(shell), RandomGenerator.getDefault())
+                ? new NodeSelector(new NodeResolver(shell), RandomGenerator.getDefault())
                         .select(List.of(node))
                         .get(0)
                 : node;

@@ -47,7 +47,7 @@ public final class TxnCommand implements Callable<Integer> {
     @Parameters(
             arity = "1..*",
             paramLabel = "STEP",
-            completionCandidates = TxnWords.Known.class,
+            completionCandidates = TxnParser.Known.class,
             description =
                     "Conditions: KEY is VALUE, KEY is-not VALUE, KEY version N, KEY exists, KEY absent. Writes: put KEY "
                             + "VALUE, append KEY VALUE, delete KEY, incr KEY [N], ttl KEY TIME, persist KEY. If a key or "
@@ -55,7 +55,7 @@ public final class TxnCommand implements Callable<Integer> {
     private List<String> words;
 
     @Option(
-            names = TxnWords.TTL,
+            names = TxnParser.TTL,
             paramLabel = "TIME",
             parameterConsumer = InPlace.class,
             description = "Let the key of the put before it end after this time.")
@@ -70,7 +70,7 @@ public final class TxnCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Txn txn = TxnWords.read(words);
+        Txn txn = TxnParser.read(words);
         Result result = shell.client().transact("txn", txn, request.id());
         if (result.response() instanceof Response.Unmet unmet) {
             throw unmet(txn.conditions().get(unmet.condition()), unmet.version());
@@ -121,10 +121,10 @@ public final class TxnCommand implements Callable<Integer> {
         public void consumeParameters(Stack<String> rest, ArgSpec option, CommandSpec command) {
             List<String> before = ((TxnCommand) command.userObject()).words;
             if (before == null) {
-                UserException error = TxnWords.misplacedTtl();
+                UserException error = TxnParser.misplacedTtl();
                 throw new ParameterException(command.commandLine(), error.getMessage(), error);
             }
-            before.add(TxnWords.TTL);
+            before.add(TxnParser.TTL);
             if (!rest.isEmpty()) {
                 before.add(rest.pop());
             }

@@ -4,18 +4,18 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import kvctl.cli.core.options.DurationWord;
+import kvctl.cli.core.options.DurationConverter;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.Keys;
 import kvctl.cli.core.output.LargeText;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.Stop;
+import kvctl.cli.core.shell.StopSignal;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.client.KvException;
 import kvctl.client.Watch;
@@ -68,7 +68,11 @@ public final class WatchCommand implements Callable<Integer> {
             description = "End after N changes; those of a transaction are never split.")
     private Long count;
 
-    @Option(names = "--for", paramLabel = "TIME", converter = DurationWord.class, description = "End after this time.")
+    @Option(
+            names = "--for",
+            paramLabel = "TIME",
+            converter = DurationConverter.class,
+            description = "End after this time.")
     private Long forMs;
 
     public WatchCommand(Shell shell) {
@@ -98,7 +102,7 @@ public final class WatchCommand implements Callable<Integer> {
         KeyEvent.Scope scope = isPrefix ? KeyEvent.Scope.PREFIX : KeyEvent.Scope.KEY;
         try (Watch watch = connection.watch(scope, watched, from)) {
             connection.await(watch.begun());
-            try (Stop stop = new Stop(shell)) {
+            try (StopSignal stop = new StopSignal(shell)) {
                 tellBegin(watched);
                 boolean reachedCount = follow(connection, watch, stop, rows);
                 if (rows != null) {
@@ -139,7 +143,7 @@ public final class WatchCommand implements Callable<Integer> {
     }
 
     /** Prints events until the watch is to end, and returns whether {@code --count} ended it. */
-    private boolean follow(Connection connection, Watch watch, Stop stop, Rows rows) {
+    private boolean follow(Connection connection, Watch watch, StopSignal stop, Rows rows) {
         long startNs = shell.time().nowNs();
         outageReported = false;
         long left = count == null ? Long.MAX_VALUE : count;
@@ -160,7 +164,7 @@ public final class WatchCommand implements Callable<Integer> {
     }
 
     /** Waits for {@code next} and reports outages meanwhile. Returns false if {@code --for} or a signal ends the wait. */
-    private boolean awaitEvents(CompletableFuture<?> next, Watch watch, Stop stop, long startNs) {
+    private boolean awaitEvents(CompletableFuture<?> next, Watch watch, StopSignal stop, long startNs) {
         while (true) {
             long leftMs = forMs == null ? Long.MAX_VALUE : forMs - (shell.time().nowNs() - startNs) / 1_000_000;
             boolean isDone = stop.await(next, Math.min(leftMs, OUTAGE_CHECK_MS));
@@ -212,8 +216,8 @@ public final class WatchCommand implements Callable<Integer> {
         String rest = Bytes.shown(event.key(), false)
                 + (value == null ? "" : "  " + Bytes.shown(LargeText.firstSlice(value), false));
         int room = Math.max(console.columns() / 2, console.columns() - head.length() - kind.length());
-        console.line(console.paint(Ink.DIM, head)
-                + console.paint(value == null ? Ink.YELLOW : Ink.GREEN, kind)
+        console.line(console.paint(Color.DIM, head)
+                + console.paint(value == null ? Color.YELLOW : Color.GREEN, kind)
                 + TextWidth.cut(rest, room));
     }
 }

@@ -15,10 +15,10 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.Words;
-import kvctl.cluster.local.Beginning;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Home;
-import kvctl.cluster.local.Recorded;
+import kvctl.cluster.local.InitialTopology;
+import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
@@ -146,21 +146,21 @@ public final class ExportCommand implements Callable<Integer> {
     private Topology topology() {
         try {
             if (file != null) {
-                return Beginning.of(Topology.read(file));
+                return InitialTopology.of(Topology.read(file));
             }
             ClusterDir dir = ClusterDir.selected(
                     Home.of(shell.console().env()), shell.settings().cluster());
-            Topology recorded = Recorded.read(dir);
+            Topology recorded = StoredTopology.read(dir);
             ShardMap now = dir.running()
                     ? Survey.of(dir, dir.endpoints().nodes(), shell.settings().requestMs())
                             .map()
                     : null;
             if (now != null) {
-                return Beginning.of(recorded, now);
+                return InitialTopology.of(recorded, now);
             }
             shell.note("Cluster '" + dir.name() + "' does not respond, so the files contain its original groups, on "
                     + "its current nodes. While the cluster runs, its current groups are exported.");
-            return Beginning.of(recorded);
+            return InitialTopology.of(recorded);
         } catch (TopologyException e) {
             throw new UserException(ExitCode.CONFIG, e.getMessage(), null, e);
         }

@@ -4,7 +4,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.IntFunction;
-import kvctl.cli.core.options.Places;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Fault;
 import kvctl.text.UserException;
@@ -61,7 +61,7 @@ public final class ClockCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         IntFunction<Fault> rule = rule();
-        Places cluster = new Places(shell);
+        NodeResolver cluster = new NodeResolver(shell);
         String made = what + (amount == null ? "" : " " + amount);
         return new Injection(shell, cluster, options)
                 .run(links -> DiskCommand.ofNodes("clock", links.side(node), made, cluster, rule));

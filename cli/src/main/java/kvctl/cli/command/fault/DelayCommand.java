@@ -2,7 +2,7 @@ package kvctl.cli.command.fault;
 
 import java.util.List;
 import java.util.concurrent.Callable;
-import kvctl.cli.core.options.Places;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Fault;
 import kvctl.text.Durations;
@@ -42,7 +42,7 @@ public final class DelayCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Places cluster = new Places(shell);
+        NodeResolver cluster = new NodeResolver(shell);
         String amount = LinkCommand.amount("delay", words, "80ms");
         int delayMs = ms(amount);
         int jitterMs = jitter == null ? 0 : ms(jitter);

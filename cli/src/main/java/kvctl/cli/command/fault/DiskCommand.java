@@ -4,7 +4,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.IntFunction;
-import kvctl.cli.core.options.Places;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.FaultSpec;
 import kvctl.protocol.Fault;
@@ -60,7 +60,7 @@ public final class DiskCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         IntFunction<Fault> rule = rule();
-        Places cluster = new Places(shell);
+        NodeResolver cluster = new NodeResolver(shell);
         String made = what + (time == null ? "" : " " + time);
         return new Injection(shell, cluster, options)
                 .run(links -> ofNodes("disk", links.side(node), made, cluster, rule));
@@ -87,7 +87,8 @@ public final class DiskCommand implements Callable<Integer> {
     }
 
     /** A rule in each of some nodes. */
-    static FaultSpec ofNodes(String verb, List<String> nodes, String made, Places cluster, IntFunction<Fault> rule) {
+    static FaultSpec ofNodes(
+            String verb, List<String> nodes, String made, NodeResolver cluster, IntFunction<Fault> rule) {
         List<Fault> rules =
                 nodes.stream().map(name -> rule.apply(cluster.id(name))).toList();
         return new FaultSpec(verb + " " + String.join(",", nodes) + " " + made, rules);

@@ -6,7 +6,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import kvctl.cli.core.options.Places;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cluster.RunningFaults.Answer;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
@@ -33,7 +33,7 @@ record FaultList(List<Item> items, List<String> silent, List<String> paused) {
      */
     record Item(String id, String text, long ageMs, long leftMs, long hits, List<String> nodes, Set<Fault> rules) {}
 
-    static FaultList of(Places places) {
+    static FaultList of(NodeResolver places) {
         Map<String, List<FaultStatus>> byId = new LinkedHashMap<>();
         Map<String, List<String>> nodes = new LinkedHashMap<>();
         List<String> silent = new ArrayList<>();

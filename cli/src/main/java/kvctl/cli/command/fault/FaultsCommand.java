@@ -4,10 +4,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
-import kvctl.cli.core.options.Places;
+import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Fault;
@@ -39,7 +39,7 @@ public final class FaultsCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Places cluster = new Places(shell);
+        NodeResolver cluster = new NodeResolver(shell);
         FaultList list = FaultList.of(cluster);
         Console console = shell.console();
         if (asScript) {
@@ -54,7 +54,7 @@ public final class FaultsCommand implements Callable<Integer> {
         return 0;
     }
 
-    private void show(Places cluster, FaultList list) {
+    private void show(NodeResolver cluster, FaultList list) {
         Console console = shell.console();
         try (Rows rows = shell.rows(
                 "faults",
@@ -82,7 +82,7 @@ public final class FaultsCommand implements Callable<Integer> {
         }
     }
 
-    private void matrix(Places cluster, FaultList list, Console console) {
+    private void matrix(NodeResolver cluster, FaultList list, Console console) {
         Map<String, Character> marks = new TreeMap<>();
         for (FaultList.Item item : list.items()) {
             for (Fault rule : item.rules()) {
@@ -99,13 +99,13 @@ public final class FaultsCommand implements Callable<Integer> {
         StringBuilder head = new StringBuilder(" ".repeat(width + 1));
         nodes.forEach(node -> head.append(' ').append(pad(node, width)));
         console.line("");
-        console.line(console.paint(Ink.DIM, head.toString().stripTrailing()));
+        console.line(console.paint(Color.DIM, head.toString().stripTrailing()));
         for (String from : nodes) {
             StringBuilder line = new StringBuilder(pad(from, width)).append(' ');
             for (String to : nodes) {
                 Character mark = marks.get(cluster.id(from) + ">" + cluster.id(to));
                 String cell = pad(from.equals(to) ? "" : mark == null ? "." : mark.toString(), width);
-                line.append(' ').append(mark == null ? console.paint(Ink.DIM, cell) : console.paint(Ink.RED, cell));
+                line.append(' ').append(mark == null ? console.paint(Color.DIM, cell) : console.paint(Color.RED, cell));
             }
             console.line(line.toString().stripTrailing());
         }

@@ -3,7 +3,7 @@ package kvctl.cli.command.fault;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
-import kvctl.cli.core.options.Places;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
@@ -34,7 +34,7 @@ public final class HealCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Places cluster = new Places(shell);
+        NodeResolver cluster = new NodeResolver(shell);
         FaultList before = FaultList.of(cluster);
         List<FaultList.Item> healed = new ArrayList<>(before.items());
         if (!ids.isEmpty()) {

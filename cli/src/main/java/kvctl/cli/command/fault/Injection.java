@@ -5,8 +5,8 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.options.NodeSelector;
-import kvctl.cli.core.options.Places;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
@@ -25,11 +25,11 @@ final class Injection {
     private static final long LOOK_MS = 200;
 
     private final Shell shell;
-    private final Places places;
+    private final NodeResolver places;
     private final RunningFaults faults;
     private final FaultOptions options;
 
-    Injection(Shell shell, Places places, FaultOptions options) {
+    Injection(Shell shell, NodeResolver places, FaultOptions options) {
         this.shell = shell;
         this.places = places;
         this.faults = places.faults();

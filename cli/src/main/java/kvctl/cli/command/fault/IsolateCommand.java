@@ -4,7 +4,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Callable;
-import kvctl.cli.core.options.Places;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.shell.Shell;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -40,7 +40,7 @@ public final class IsolateCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Places cluster = new Places(shell);
+        NodeResolver cluster = new NodeResolver(shell);
         return new Injection(shell, cluster, options).run(links -> {
             List<String> nodes = links.side(String.join(",", words));
             Set<Links.Link> cut = new LinkedHashSet<>();

@@ -6,7 +6,7 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.function.BiFunction;
-import kvctl.cli.core.options.Places;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.FaultSpec;
@@ -47,7 +47,7 @@ final class LinkCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Places cluster = new Places(shell);
+        NodeResolver cluster = new NodeResolver(shell);
         String amount = verb.takesChance() ? amount(verb.word(), words, "10%") : "";
         int chance = verb.takesChance() ? chance(amount) : 0;
         List<String> links = verb.takesChance() ? words.subList(0, words.size() - 1) : words;

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
-import kvctl.cli.core.options.Places;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.FaultSpec;
 import kvctl.protocol.Fault;
@@ -55,11 +55,11 @@ public final class PartitionCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Places cluster = new Places(shell);
+        NodeResolver cluster = new NodeResolver(shell);
         return new Injection(shell, cluster, options).run(links -> bound(links, cluster));
     }
 
-    private FaultSpec bound(Links links, Places cluster) {
+    private FaultSpec bound(Links links, NodeResolver cluster) {
         String text = String.join(",", words).trim();
         boolean isShape = text.equals("bridge") || text.equals("ring") || text.equals("halves");
         if (isShape && oneWay) {
@@ -83,7 +83,7 @@ public final class PartitionCommand implements Callable<Integer> {
         return cut(made, links.apart(sides, oneWay), cluster);
     }
 
-    static FaultSpec cut(String words, Set<Links.Link> links, Places cluster) {
+    static FaultSpec cut(String words, Set<Links.Link> links, NodeResolver cluster) {
         List<Fault> rules = new ArrayList<>();
         links.forEach(link -> rules.add(new Fault.Cut(cluster.id(link.from()), cluster.id(link.to()))));
         return new FaultSpec(words, rules);

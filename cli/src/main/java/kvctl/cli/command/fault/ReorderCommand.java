@@ -2,7 +2,7 @@ package kvctl.cli.command.fault;
 
 import java.util.List;
 import java.util.concurrent.Callable;
-import kvctl.cli.core.options.Places;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Fault;
 import picocli.CommandLine.Command;
@@ -44,7 +44,7 @@ public final class ReorderCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Places cluster = new Places(shell);
+        NodeResolver cluster = new NodeResolver(shell);
         String amount = LinkCommand.amount("reorder", words, "20%");
         int chance = LinkCommand.chance(amount);
         int withinMs = DelayCommand.ms(within);

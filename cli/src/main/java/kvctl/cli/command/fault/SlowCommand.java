@@ -1,7 +1,7 @@
 package kvctl.cli.command.fault;
 
 import java.util.concurrent.Callable;
-import kvctl.cli.core.options.Places;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
@@ -33,7 +33,7 @@ public final class SlowCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         int factor = SlowMotion.factor(word);
-        SlowMotion.set(new Places(shell).faults(), factor);
+        SlowMotion.set(new NodeResolver(shell).faults(), factor);
         try (Rows rows = shell.done("slow", Column.number("times_slower"))) {
             rows.row(factor);
         }

@@ -2,7 +2,7 @@ package kvctl.cli.command.fault;
 
 import java.util.List;
 import java.util.concurrent.Callable;
-import kvctl.cli.core.options.Places;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.options.Rates;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Fault;
@@ -38,7 +38,7 @@ public final class ThrottleCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Places cluster = new Places(shell);
+        NodeResolver cluster = new NodeResolver(shell);
         String amount = LinkCommand.amount("throttle", words, "64KiB/s");
         long rate = Rates.parse(amount);
         if (rate > Fault.BYTES_PER_S_MAX) {

@@ -28,7 +28,7 @@ final class ConfigFormats {
     private ConfigFormats() {}
 
     /** Returns a reader for the text, or null if the text is in neither format. */
-    static Entries open(Letters text, Form.Choice choice, Set<String> remarks) throws IOException {
+    static Entries open(SourceReader text, FormatDetector.Choice choice, Set<String> remarks) throws IOException {
         if (choice.is("env")) {
             return new EnvEntries(text, false, remarks);
         } else if (choice.isProperties()) {
@@ -69,17 +69,17 @@ final class ConfigFormats {
     }
 
     static boolean isCommentOrEmpty(String line) {
-        String content = Letters.stripped(line);
+        String content = SourceReader.stripped(line);
         return content.isEmpty() || content.startsWith("#") || content.startsWith("!");
     }
 
     /** Rejects {@code sum =1+2}, which may also be a key, a space and a value. */
-    private static void rejectLopsidedEquals(Letters text, Matcher assignment, int linesBelow) {
+    private static void rejectLopsidedEquals(SourceReader text, Matcher assignment, int linesBelow) {
         if (!assignment.group("space").isEmpty()
                 && !assignment.group("value").matches("(?s)\\h.*")
                 && !assignment.group("space").contains("\t")) {
             throw text.error(
-                    new Letters.Place(text.place().line() + linesBelow, 1),
+                    new SourceReader.Place(text.place().line() + linesBelow, 1),
                     "Is the = part of the value?",
                     "if so, add --format lines; if not, " + FORMAT_HINT);
         }
@@ -90,7 +90,7 @@ final class ConfigFormats {
      *
      * @throws UserException if the following lines do not decide it either
      */
-    private static boolean isTableRow(Letters text, Matcher first) throws IOException {
+    private static boolean isTableRow(SourceReader text, Matcher first) throws IOException {
         String value = first.group("value");
         if (first.group("space").contains("\t") && !value.startsWith(" ")
                 || value.matches("(?s)[^\t\"']*\t++[^#].*|=?[,;|].+")) {
@@ -116,7 +116,7 @@ final class ConfigFormats {
         }
         throw text.error(
                 text.place(),
-                "Where does the key end: at = or " + Letters.shown(separator) + "?",
+                "Where does the key end: at = or " + SourceReader.shown(separator) + "?",
                 "if at the =, " + FORMAT_HINT + "; if not, add --separator '" + (char) separator + "'");
     }
 
@@ -124,10 +124,10 @@ final class ConfigFormats {
      * Wraps the reader of a table with the separator {@code =}, to reject the syntax of configuration files, which would otherwise be
      * stored as text.
      */
-    static Entries rejectConfigSyntax(Letters text, boolean isPadded, Entries table) {
+    static Entries rejectConfigSyntax(SourceReader text, boolean isPadded, Entries table) {
         return () -> {
             text.skipLineEnds();
-            while (text.peek() != Letters.END && text.restAhead().isBlank()) {
+            while (text.peek() != SourceReader.END && text.restAhead().isBlank()) {
                 text.rest();
                 text.skipLineEnds();
             }
@@ -136,7 +136,7 @@ final class ConfigFormats {
         };
     }
 
-    private static void checkRow(Letters text, boolean isPadded) throws IOException {
+    private static void checkRow(SourceReader text, boolean isPadded) throws IOException {
         String[] cells = text.restAhead().split("=", 2);
         String key = cells[0];
         String value = cells.length < 2 ? "" : cells[1];
@@ -147,7 +147,7 @@ final class ConfigFormats {
         }
     }
 
-    static UserException unexpectedConfigLine(Letters text, Letters.Place start, String otherwise) {
+    static UserException unexpectedConfigLine(SourceReader text, SourceReader.Place start, String otherwise) {
         return text.error(start, "Is this a line of a .env or .properties file?", FORMAT_HINT + "; " + otherwise);
     }
 }

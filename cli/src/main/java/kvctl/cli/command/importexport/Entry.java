@@ -19,12 +19,12 @@ record Entry(byte[] key, byte[] value, long ttlMs, int line) {
     static final String TTL_CELL = TTL + "=";
 
     /** A key without an end. */
-    static Entry of(Letters text, Letters.Place start, byte[] key, byte[] value) {
+    static Entry of(SourceReader text, SourceReader.Place start, byte[] key, byte[] value) {
         return of(text, start, key, value, "");
     }
 
     /** Checks that the cluster would take them. @param ttl in ms; empty or 0: the key has no end */
-    static Entry of(Letters text, Letters.Place start, byte[] key, byte[] value, String ttl) {
+    static Entry of(SourceReader text, SourceReader.Place start, byte[] key, byte[] value, String ttl) {
         String problem = Limits.keyProblem(key);
         problem = problem == null ? Limits.valueProblem(value.length) : problem;
         if (problem != null) {
@@ -39,7 +39,7 @@ record Entry(byte[] key, byte[] value, long ttlMs, int line) {
         return new Entry(key, value, ttl.isEmpty() ? 0 : parseTtl(text, start, ttl), start.line());
     }
 
-    private static long parseTtl(Letters text, Letters.Place start, String digits) {
+    private static long parseTtl(SourceReader text, SourceReader.Place start, String digits) {
         try {
             long ttlMs = Long.parseLong(digits);
             if (ttlMs <= Limits.TTL_MAX_MS) {

@@ -22,12 +22,12 @@ final class EnvEntries implements Entries {
 
     private static final String QUOTE_HINT = "put the value in single quotes to store it as it is";
 
-    private final Letters text;
+    private final SourceReader text;
     private final Set<String> remarks;
     private boolean isGuessed;
     private boolean hasWarnedOfVariables;
 
-    EnvEntries(Letters text, boolean isGuessed, Set<String> remarks) {
+    EnvEntries(SourceReader text, boolean isGuessed, Set<String> remarks) {
         this.text = text;
         this.isGuessed = isGuessed;
         this.remarks = remarks;
@@ -38,7 +38,7 @@ final class EnvEntries implements Entries {
         while (true) {
             text.skipLineEnds();
             skipSpaces();
-            if (text.peek() == Letters.END) {
+            if (text.peek() == SourceReader.END) {
                 return null;
             } else if (text.isAtLineEnd() || text.peek() == '#' || isGuessed && text.peek() == '!') {
                 text.rest();
@@ -50,15 +50,15 @@ final class EnvEntries implements Entries {
 
     /** Skips spaces and tabs, and returns whether there were any. */
     private boolean skipSpaces() throws IOException {
-        boolean hasSpaces = Letters.isBlank(text.peek());
-        while (Letters.isBlank(text.peek())) {
+        boolean hasSpaces = SourceReader.isBlank(text.peek());
+        while (SourceReader.isBlank(text.peek())) {
             text.next();
         }
         return hasSpaces;
     }
 
     private Entry readAssignment() throws IOException {
-        Letters.Place start = text.place();
+        SourceReader.Place start = text.place();
         String name = readName();
         boolean isSpaced = skipSpaces();
         boolean isExported = name.equals("export") && text.peek() != '=';
@@ -75,7 +75,7 @@ final class EnvEntries implements Entries {
         }
         text.next();
         boolean followsSpace = skipSpaces();
-        Letters.Place valueStart = text.place();
+        SourceReader.Place valueStart = text.place();
         boolean isQuoted = text.peek() == '"' || text.peek() == '\'';
         if (isGuessed) {
             boolean isShellStyle = !isSpaced && CONVENTIONAL_NAME.matcher(name).matches();
@@ -90,9 +90,9 @@ final class EnvEntries implements Entries {
     }
 
     private String readName() throws IOException {
-        Letters.Place start = text.place();
+        SourceReader.Place start = text.place();
         StringBuilder name = new StringBuilder();
-        while (!text.isAtLineEnd() && !Letters.isBlank(text.peek()) && "=#'\"\\".indexOf(text.peek()) < 0) {
+        while (!text.isAtLineEnd() && !SourceReader.isBlank(text.peek()) && "=#'\"\\".indexOf(text.peek()) < 0) {
             text.add(name, text.next(), start);
         }
         text.refuseUnseen(start, name.toString(), true, "a name in a .env file cannot contain it");
@@ -117,7 +117,7 @@ final class EnvEntries implements Entries {
     /** Returns the index of the first {@code #} that follows a space, or the length of the line. */
     private static int commentStart(String line, boolean followsSpace) {
         for (int i = line.indexOf('#'); i >= 0; i = line.indexOf('#', i + 1)) {
-            if (i == 0 ? followsSpace : Letters.isBlank(line.charAt(i - 1))) {
+            if (i == 0 ? followsSpace : SourceReader.isBlank(line.charAt(i - 1))) {
                 return i;
             }
         }
@@ -125,7 +125,7 @@ final class EnvEntries implements Entries {
     }
 
     private String readUnquoted(boolean followsSpace) throws IOException {
-        Letters.Place start = text.place();
+        SourceReader.Place start = text.place();
         StringBuilder joined = new StringBuilder();
         boolean isContinued = true;
         while (isContinued) {
@@ -134,8 +134,8 @@ final class EnvEntries implements Entries {
             isContinued = end == line.length() && line.endsWith("\\") && startContinuationLine(start, line);
             line.chars().limit(isContinued ? end - 1 : end).forEach(c -> text.add(joined, c, start));
         }
-        String value = Letters.stripped(joined.toString());
-        if (Letters.isQuoted(value)) {
+        String value = SourceReader.stripped(joined.toString());
+        if (SourceReader.isQuoted(value)) {
             throw text.error(start, "Are the quotes part of the value?", "only ' and \" quote a value; " + QUOTE_HINT);
         }
         warnOfVariables(start, value);
@@ -146,7 +146,7 @@ final class EnvEntries implements Entries {
      * Moves past a line that ends with a backslash, and returns whether the next line continues it. A shell always joins the two, whereas
      * dotenv libraries keep the backslash, as in {@code DIR=C:\temp\}.
      */
-    private boolean startContinuationLine(Letters.Place start, String line) throws IOException {
+    private boolean startContinuationLine(SourceReader.Place start, String line) throws IOException {
         text.skipLineEnd();
         String next = text.restAhead();
         if (!NEW_ASSIGNMENT.matcher(next).lookingAt()) {
@@ -159,13 +159,13 @@ final class EnvEntries implements Entries {
     }
 
     private String readQuoted() throws IOException {
-        Letters.Place start = text.place();
+        SourceReader.Place start = text.place();
         int quote = text.next();
         StringBuilder value = new StringBuilder();
         while (text.peek() != quote) {
-            if (text.peek() == Letters.END) {
+            if (text.peek() == SourceReader.END) {
                 throw text.error(
-                        start, "The quote that begins here is never closed." + Letters.seemingEnd(value), null);
+                        start, "The quote that begins here is never closed." + SourceReader.seemingEnd(value), null);
             } else if (text.isAtLineEnd()) {
                 text.skipLineEnd();
                 text.add(value, '\n', start);
@@ -191,7 +191,7 @@ final class EnvEntries implements Entries {
     }
 
     /** Reads a backslash in double quotes. The backslash is kept unless it begins an escape sequence or continues the line. */
-    private void readEscape(StringBuilder value, Letters.Place start) throws IOException {
+    private void readEscape(StringBuilder value, SourceReader.Place start) throws IOException {
         text.next();
         int index = "nrt\"\\$`".indexOf(text.peek());
         if (index >= 0) {
@@ -204,7 +204,7 @@ final class EnvEntries implements Entries {
         }
     }
 
-    private void warnOfVariables(Letters.Place start, CharSequence value) {
+    private void warnOfVariables(SourceReader.Place start, CharSequence value) {
         if (!hasWarnedOfVariables && VARIABLE.matcher(value).find()) {
             hasWarnedOfVariables = true;
             remarks.add("The $ in line " + start.line() + " was kept: variables are not expanded.");

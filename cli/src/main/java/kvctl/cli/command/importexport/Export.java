@@ -8,12 +8,12 @@ import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.ReadOptions;
+import kvctl.cli.core.output.AtomicOutputStream;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.Output;
 import kvctl.cli.core.output.Rows;
-import kvctl.cli.core.output.WholeFile;
 import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.Words;
@@ -97,7 +97,7 @@ public final class Export implements Callable<Integer> {
         }
         Output output = shell.settings().output();
         boolean isJson = output.format().isJson();
-        boolean canBeginAgain = out != null && output.header() && !WholeFile.isStream(Path.of(out));
+        boolean canBeginAgain = out != null && output.header() && !AtomicOutputStream.isStream(Path.of(out));
         Ends ends = isJson ? Ends.COLUMN : canBeginAgain ? Ends.GIVE_UP : Ends.CELL;
         long keys = out == null ? write(ends) : writeFile(ends);
         if (keys == GAVE_UP) {
@@ -125,7 +125,7 @@ public final class Export implements Callable<Integer> {
 
     private long writeFile(Ends ends) {
         Console console = shell.console();
-        try (WholeFile file = WholeFile.to(Path.of(out))) {
+        try (AtomicOutputStream file = AtomicOutputStream.to(Path.of(out))) {
             Console.Target before = console.redirect(new Console.Target(new BufferedOutputStream(file), false));
             long keys;
             try {

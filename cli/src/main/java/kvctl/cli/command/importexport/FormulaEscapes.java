@@ -21,19 +21,19 @@ final class FormulaEscapes {
         UNKNOWN
     }
 
-    private final Letters text;
+    private final SourceReader text;
     private final Origin origin;
     private final Set<String> remarks;
     private boolean hasWarned;
 
-    FormulaEscapes(Letters text, Origin origin, Set<String> remarks) {
+    FormulaEscapes(SourceReader text, Origin origin, Set<String> remarks) {
         this.text = text;
         this.origin = origin;
         this.remarks = remarks;
     }
 
     /** Returns the text that a cell stands for. */
-    String unescape(Letters.Place start, String cell, boolean isQuoted) {
+    String unescape(SourceReader.Place start, String cell, boolean isQuoted) {
         if (origin == Origin.FOREIGN || !CsvFormulas.isEscaped(cell)) {
             return cell;
         }

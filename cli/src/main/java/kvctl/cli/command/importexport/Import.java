@@ -17,8 +17,8 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.Keys;
 import kvctl.cli.core.output.Rows;
-import kvctl.cli.core.shell.Ahead;
 import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.RequestPipeline;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Write;
 import kvctl.protocol.Ack;
@@ -103,7 +103,7 @@ public final class Import implements Callable<Integer> {
         if (file == null && shell.console().inIsTty()) {
             throw UserException.usage("'import' needs FILE; - is standard input.", "kvctl help import");
         }
-        Form.Choice choice = Form.Choice.of(format, separator, isInput ? "stdin" : file);
+        FormatDetector.Choice choice = FormatDetector.Choice.of(format, separator, isInput ? "stdin" : file);
         boolean isFile = !isInput && Files.isRegularFile(Path.of(file));
         long found = 0;
         if (isFile || dryRun) {
@@ -129,10 +129,10 @@ public final class Import implements Callable<Integer> {
     }
 
     /** @param isChecked it has been read once, so that nothing in it can end this */
-    private void write(Form.Choice choice, boolean isChecked) throws IOException {
+    private void write(FormatDetector.Choice choice, boolean isChecked) throws IOException {
         shell.apply(shell.settings().withTimeout(shell.settings().timeoutOr(REQUEST_MS)));
         Connection connection = shell.client();
-        Ahead<Integer> ahead = new Ahead<>(connection, (line, result) -> written++);
+        RequestPipeline<Integer> ahead = new RequestPipeline<>(connection, (line, result) -> written++);
         Ack ack = shell.settings().ack();
         shell.underWay("import of " + choice.file());
         try {
@@ -156,7 +156,7 @@ public final class Import implements Callable<Integer> {
         }
     }
 
-    private RuntimeException failed(Form.Choice choice, int line, RuntimeException failure) {
+    private RuntimeException failed(FormatDetector.Choice choice, int line, RuntimeException failure) {
         if (written == 0) {
             return failure;
         }
@@ -175,12 +175,12 @@ public final class Import implements Callable<Integer> {
     }
 
     /** Gives each entry to {@code taker} until that says false. @return how many there were */
-    private long read(Form.Choice choice, Predicate<Entry> taker) throws IOException {
+    private long read(FormatDetector.Choice choice, Predicate<Entry> taker) throws IOException {
         remarks.clear();
         Map<ByteBuffer, Integer> known = new HashMap<>();
         long count = 0;
-        try (Letters text = new Letters(choice.file(), openText(choice))) {
-            Entries entries = Form.read(text, choice, remarks);
+        try (SourceReader text = new SourceReader(choice.file(), openText(choice))) {
+            Entries entries = FormatDetector.read(text, choice, remarks);
             for (Entry entry = entries.next(); entry != null; entry = entries.next()) {
                 checkEnd(entry);
                 if (!taker.test(entry)) {
@@ -230,7 +230,7 @@ public final class Import implements Callable<Integer> {
         return character == ' ' || character == '\t';
     }
 
-    private Reader openText(Form.Choice choice) throws IOException {
+    private Reader openText(FormatDetector.Choice choice) throws IOException {
         if (choice.file().equals("stdin") && !"stdin".equals(file)) {
             return new TextDecoder(shell.console().in());
         }
@@ -246,7 +246,7 @@ public final class Import implements Callable<Integer> {
     static final class Formats implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
-            return Form.FORMATS.iterator();
+            return FormatDetector.FORMATS.iterator();
         }
     }
 }

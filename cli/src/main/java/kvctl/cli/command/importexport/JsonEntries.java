@@ -33,14 +33,14 @@ final class JsonEntries implements Entries {
     private static final String SUFFIX = "_base64";
     private static final Pattern WORD = Pattern.compile("true|false|null|-?[0-9]+([.][0-9]+)?([eE][-+]?[0-9]+)?");
 
-    private final Letters text;
+    private final SourceReader text;
     private final Set<String> remarks;
 
     /** Fields whose texts are in base64 without saying so; null: no value has told yet. */
     private Set<String> encoded;
 
     /** Where the array begins that is open; null: none is. */
-    private Letters.Place array;
+    private SourceReader.Place array;
 
     /** The array is a field of an object, whose other fields follow. */
     private boolean isDocument;
@@ -48,7 +48,7 @@ final class JsonEntries implements Entries {
     /** How the last object spells its key and its value. */
     private final Map<String, String> spelling = new HashMap<>();
 
-    JsonEntries(Letters text, Set<String> remarks) {
+    JsonEntries(SourceReader text, Set<String> remarks) {
         this.text = text;
         this.remarks = remarks;
     }
@@ -58,8 +58,8 @@ final class JsonEntries implements Entries {
         while (true) {
             text.skipLineEnds();
             int c = skip();
-            Letters.Place start = text.place();
-            if (c == Letters.END) {
+            SourceReader.Place start = text.place();
+            if (c == SourceReader.END) {
                 if (array != null) {
                     throw text.error(array, "The array that begins here is never closed. Is the file complete?", null);
                 }
@@ -81,14 +81,15 @@ final class JsonEntries implements Entries {
             } else {
                 throw text.error(
                         start,
-                        "Expected an object such as {\"key\":\"a\",\"value\":\"1\"}, not " + Letters.shown(c) + ".",
+                        "Expected an object such as {\"key\":\"a\",\"value\":\"1\"}, not " + SourceReader.shown(c)
+                                + ".",
                         null);
             }
         }
     }
 
     /** Null: it holds rows, which come next. */
-    private Entry object(Letters.Place start) throws IOException {
+    private Entry object(SourceReader.Place start) throws IOException {
         Map<String, byte[]> found = new LinkedHashMap<>();
         List<String> others = new ArrayList<>();
         String ttl = "";
@@ -98,7 +99,7 @@ final class JsonEntries implements Entries {
                 text.next();
                 continue;
             }
-            Letters.Place at = text.place();
+            SourceReader.Place at = text.place();
             String name = name();
             if ((name.equals("rows") || name.equals("kvs")) && text.peek() == '[' && found.isEmpty() && array == null) {
                 encoded = name.equals("kvs") ? Set.of("key", "value") : encoded;
@@ -113,7 +114,7 @@ final class JsonEntries implements Entries {
             if (plain.equals("key") || plain.equals("value")) {
                 encoded = encoded == null && text.peek() != '"' ? Set.of() : encoded;
                 spelling.put(plain, name);
-                byte[] bytes = isBase64 ? CellEntries.base64(text, at, string()) : value(at);
+                byte[] bytes = isBase64 ? CsvEntryReader.base64(text, at, string()) : value(at);
                 if (found.put(plain, bytes) != null) {
                     throw text.error(at, "The object has two fields '" + plain + "'.", null);
                 }
@@ -143,7 +144,7 @@ final class JsonEntries implements Entries {
         return Entry.of(text, start, found.get("key"), found.get("value"), ttl.equals("null") ? "" : ttl);
     }
 
-    private UserException missing(Letters.Place start, Set<String> found, List<String> others) {
+    private UserException missing(SourceReader.Place start, Set<String> found, List<String> others) {
         String hint = null;
         if (found.isEmpty() && !others.equals(List.of("header"))) { // That alone is what etcd says of no keys.
             hint = "if the names of its fields are the keys: jq -c 'to_entries[]' FILE | kvctl import -";
@@ -158,7 +159,7 @@ final class JsonEntries implements Entries {
                 hint);
     }
 
-    private void decode(Letters.Place start, Map<String, byte[]> found) {
+    private void decode(SourceReader.Place start, Map<String, byte[]> found) {
         remarks.add(
                 encoded.size() > 1
                         ? "Keys and values were decoded from base64, as etcd writes them."
@@ -205,7 +206,7 @@ final class JsonEntries implements Entries {
     }
 
     private int skip() throws IOException {
-        while (Character.isWhitespace(text.peek()) || Letters.isBlank(text.peek())) {
+        while (Character.isWhitespace(text.peek()) || SourceReader.isBlank(text.peek())) {
             text.next();
         }
         return text.peek();
@@ -222,7 +223,7 @@ final class JsonEntries implements Entries {
         return name;
     }
 
-    private byte[] value(Letters.Place start) throws IOException {
+    private byte[] value(SourceReader.Place start) throws IOException {
         if (text.peek() == '"') {
             return Bytes.of(string());
         }
@@ -237,16 +238,16 @@ final class JsonEntries implements Entries {
     }
 
     private String string() throws IOException {
-        Letters.Place start = text.place();
+        SourceReader.Place start = text.place();
         if (text.peek() != '"') {
-            String found = Letters.shown(text.peek());
+            String found = SourceReader.shown(text.peek());
             throw text.error(start, "Expected text in double quotes, not " + found + ".", null);
         }
         text.next();
         StringBuilder string = new StringBuilder();
         while (text.peek() != '"') {
             if (text.isAtLineEnd()) {
-                String end = Letters.seemingEnd(string);
+                String end = SourceReader.seemingEnd(string);
                 throw text.error(start, "The quote that begins here is not closed on its line." + end, null);
             }
             int c = text.next();
@@ -260,7 +261,7 @@ final class JsonEntries implements Entries {
     }
 
     private int escaped() throws IOException {
-        Letters.Place start = text.place();
+        SourceReader.Place start = text.place();
         int c = text.next();
         return switch (c) {
             case '"', '\\', '/' -> c;
@@ -280,16 +281,17 @@ final class JsonEntries implements Entries {
                 }
                 yield code;
             }
-            default -> throw text.error(start, "A backslash before " + Letters.shown(c) + " has no meaning.", null);
+            default ->
+                throw text.error(start, "A backslash before " + SourceReader.shown(c) + " has no meaning.", null);
         };
     }
 
     /** A value as it is written. */
     private String raw() throws IOException {
-        Letters.Place start = text.place();
+        SourceReader.Place start = text.place();
         StringBuilder raw = new StringBuilder();
         if ("\"{[".indexOf(text.peek()) < 0) {
-            while (text.peek() != Letters.END
+            while (text.peek() != SourceReader.END
                     && ",]}".indexOf(text.peek()) < 0
                     && !Character.isWhitespace(text.peek())) {
                 text.add(raw, text.next(), start);
@@ -304,7 +306,7 @@ final class JsonEntries implements Entries {
             int c = text.next();
             int last = closers.length() - 1;
             boolean isText = last >= 0 && closers.charAt(last) == '"';
-            if (c == Letters.END) {
+            if (c == SourceReader.END) {
                 throw text.error(start, "The value that begins here never ends. Is the file complete?", null);
             }
             text.add(raw, c, start);

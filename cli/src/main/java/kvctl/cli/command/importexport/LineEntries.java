@@ -19,13 +19,13 @@ final class LineEntries implements Entries {
     private static final Pattern MARK =
             Pattern.compile("[0-9]+[.)]|[-*+>$%\u2022\u2023\u25aa\u25cb\u25cf\u25e6\u00b7\u00bb\u2013\u2014]+");
 
-    private final Letters text;
+    private final SourceReader text;
     private final boolean isSure;
     private final Set<String> remarks;
     private boolean hasToldOdd;
 
     /** @param isSure the user said that it is this form: nothing needs to be asked back */
-    LineEntries(Letters text, boolean isSure, Set<String> remarks) {
+    LineEntries(SourceReader text, boolean isSure, Set<String> remarks) {
         this.text = text;
         this.isSure = isSure;
         this.remarks = remarks;
@@ -36,13 +36,13 @@ final class LineEntries implements Entries {
         while (true) {
             text.skipLineEnds();
             skipBlanks();
-            if (text.peek() == Letters.END) {
+            if (text.peek() == SourceReader.END) {
                 return null;
             }
             if (text.isAtLineEnd()) {
                 continue;
             }
-            Letters.Place start = text.place();
+            SourceReader.Place start = text.place();
             if (!isSure && text.peek() == '#') {
                 text.rest();
                 remarks.add("Lines that begin with # were skipped as comments.");
@@ -54,7 +54,7 @@ final class LineEntries implements Entries {
 
     /** On a screen all blanks are the same. */
     private boolean isBlank(int c) {
-        return isSure ? c == ' ' || c == '\t' : Letters.isBlank(c);
+        return isSure ? c == ' ' || c == '\t' : SourceReader.isBlank(c);
     }
 
     private void skipBlanks() throws IOException {
@@ -63,13 +63,13 @@ final class LineEntries implements Entries {
         }
     }
 
-    private Entry entry(Letters.Place start) throws IOException {
+    private Entry entry(SourceReader.Place start) throws IOException {
         StringBuilder key = new StringBuilder();
         while (!text.isAtLineEnd() && !isBlank(text.peek())) {
             text.add(key, text.next(), start);
         }
         skipBlanks();
-        Letters.Place valueStart = text.place();
+        SourceReader.Place valueStart = text.place();
         String value = text.rest();
         if (value.isEmpty()) {
             String hint = "in CSV a value may be empty: key,value";
@@ -82,7 +82,7 @@ final class LineEntries implements Entries {
             text.refuseUnseen(valueStart, value, false, KEEPS);
             tellOdd(start, value);
         }
-        return Entry.of(text, start, CellEntries.bytes(key.toString()), CellEntries.bytes(value));
+        return Entry.of(text, start, CsvEntryReader.bytes(key.toString()), CsvEntryReader.bytes(value));
     }
 
     /**
@@ -91,7 +91,7 @@ final class LineEntries implements Entries {
      * @param first word of the line
      * @param rest what stands behind it
      */
-    static void refuseMarks(Letters text, Letters.Place start, String first, String rest) {
+    static void refuseMarks(SourceReader text, SourceReader.Place start, String first, String rest) {
         if (isCommand(rest.split("[ \t]", 2)[0]) && first.matches(".*[$%>]|.+#")) {
             throw text.error(start, "Is '" + first + "' the prompt of a terminal, or a key?", RUNS + KEEPS);
         } else if (MARK.matcher(first).matches()) {
@@ -111,8 +111,8 @@ final class LineEntries implements Entries {
     }
 
     /** Inside of a value it may be meant, as before a unit; but nobody finds it there who doesn't know. */
-    private void tellOdd(Letters.Place start, String value) {
-        int odd = hasToldOdd ? -1 : Letters.unseen(value, 0);
+    private void tellOdd(SourceReader.Place start, String value) {
+        int odd = hasToldOdd ? -1 : SourceReader.unseen(value, 0);
         if (odd >= 0) {
             hasToldOdd = true;
             remarks.add("The value in line " + start.line() + " contains " + Confusables.called(value.charAt(odd))
@@ -120,8 +120,8 @@ final class LineEntries implements Entries {
         }
     }
 
-    private void refuseDoubt(Letters.Place start, String key, String value) {
-        int odd = Letters.lookalike(key);
+    private void refuseDoubt(SourceReader.Place start, String key, String value) {
+        int odd = SourceReader.lookalike(key);
         if (key.equals("export") && value.contains("=")
                 || key.endsWith("\\") && value.contains("=")
                 || value.matches("(?s)[=:]\\h.*")) {
@@ -138,8 +138,8 @@ final class LineEntries implements Entries {
                     start, "Does the key end at the = or at the blank?", "if at the =, add --separator =; " + KEEPS);
         } else if (key.endsWith(":")) {
             throw text.error(start, "Is the colon part of the key?", "--separator : leaves it out; " + KEEPS);
-        } else if (Letters.isQuoted(value) || Letters.isQuoted(key)) {
-            String what = Letters.isQuoted(value) ? "value" : "key";
+        } else if (SourceReader.isQuoted(value) || SourceReader.isQuoted(key)) {
+            String what = SourceReader.isQuoted(value) ? "value" : "key";
             String off = value.startsWith("\"") ? "--separator ' ' removes them; " : "remove them if not; ";
             throw text.error(start, "Are the quotes part of the " + what + "?", off + KEEPS);
         }

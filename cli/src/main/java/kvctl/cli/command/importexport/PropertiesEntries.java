@@ -11,9 +11,9 @@ import kvctl.text.Bytes;
  * line numbers; {@link Properties} parses each of them.
  */
 final class PropertiesEntries implements Entries {
-    private final Letters text;
+    private final SourceReader text;
 
-    PropertiesEntries(Letters text) {
+    PropertiesEntries(SourceReader text) {
         this.text = text;
     }
 
@@ -22,10 +22,10 @@ final class PropertiesEntries implements Entries {
         while (true) {
             text.skipLineEnds();
             skipWhitespace();
-            if (text.peek() == Letters.END) {
+            if (text.peek() == SourceReader.END) {
                 return null;
             }
-            Letters.Place start = text.place();
+            SourceReader.Place start = text.place();
             String line = text.rest();
             if (!line.isEmpty() && !line.equals("\\") && !line.startsWith("#") && !line.startsWith("!")) {
                 return parse(start, joinContinuationLines(start, line));
@@ -39,7 +39,7 @@ final class PropertiesEntries implements Entries {
         }
     }
 
-    private String joinContinuationLines(Letters.Place start, String first) throws IOException {
+    private String joinContinuationLines(SourceReader.Place start, String first) throws IOException {
         StringBuilder joined = new StringBuilder(first);
         String line = first;
         while (isContinued(line)) {
@@ -61,7 +61,7 @@ final class PropertiesEntries implements Entries {
         return backslashes % 2 == 1;
     }
 
-    private Entry parse(Letters.Place start, String line) throws IOException {
+    private Entry parse(SourceReader.Place start, String line) throws IOException {
         Properties parsed = new Properties();
         try {
             parsed.load(new StringReader(line));

@@ -18,12 +18,13 @@ final class TitleRows {
      *
      * @throws UserException if the rows above a header may be data, and the user named no format
      */
-    static void skip(Letters text, Form.Choice choice, String separators, Set<String> remarks) throws IOException {
+    static void skip(SourceReader text, FormatDetector.Choice choice, String separators, Set<String> remarks)
+            throws IOException {
         List<String> lines = text.linesAhead(line -> line.matches("(?s)|.*[,;\t]"));
         for (int i = 0; i < lines.size() && text.place().line() + i <= MAX_HEADER_LINE; i++) {
             for (char separator : separators.toCharArray()) {
-                List<String> cells = Form.names(lines.get(i), separator);
-                if (i == 0 && Form.isHeader(cells)) {
+                List<String> cells = FormatDetector.names(lines.get(i), separator);
+                if (i == 0 && FormatDetector.isHeader(cells)) {
                     return;
                 } else if (separator != '=' && isLaterHeader(cells, separator)) {
                     skipAbove(text, choice, lines.subList(0, i), separators.replace(" ", "") + separator, remarks);
@@ -38,14 +39,14 @@ final class TitleRows {
 
     /** Stricter than the test of the first line, because a value may contain the two words, and an exported row has a version. */
     private static boolean isLaterHeader(List<String> cells, char separator) {
-        return Form.isHeader(cells)
+        return FormatDetector.isHeader(cells)
                 && cells.get(0).matches("[-#\\p{L}\\p{N}_]*")
                 && cells.stream().noneMatch(cell -> cell.matches("[0-9]+"))
                 && (separator != ' ' || countFilled(cells) == 2);
     }
 
     private static void skipAbove(
-            Letters text, Form.Choice choice, List<String> rows, String separators, Set<String> remarks)
+            SourceReader text, FormatDetector.Choice choice, List<String> rows, String separators, Set<String> remarks)
             throws IOException {
         int headerLine = text.place().line() + rows.size();
         if (rows.stream().allMatch(row -> isTitle(row, separators))) {
@@ -62,7 +63,9 @@ final class TitleRows {
     /** Returns whether the row is a heading, or has at most one cell whichever of the separators the text uses. */
     private static boolean isTitle(String row, String separators) {
         return row.startsWith("# ")
-                || separators.chars().allMatch(separator -> countFilled(Form.names(row, (char) separator)) <= 1);
+                || separators
+                        .chars()
+                        .allMatch(separator -> countFilled(FormatDetector.names(row, (char) separator)) <= 1);
     }
 
     private static long countFilled(List<String> cells) {
@@ -70,8 +73,8 @@ final class TitleRows {
     }
 
     /** Wraps the reader of a text without a header, to reject a header that had not yet arrived from a pipe during {@link #skip}. */
-    static Entries rejectLateHeader(Letters text, Entries entries) {
-        Letters.Place start = text.place();
+    static Entries rejectLateHeader(SourceReader text, Entries entries) {
+        SourceReader.Place start = text.place();
         return () -> {
             Entry entry = entries.next();
             if (entry != null
@@ -84,7 +87,7 @@ final class TitleRows {
         };
     }
 
-    private static UserException possibleTitle(Letters text, Letters.Place start, int headerLine) {
+    private static UserException possibleTitle(SourceReader text, SourceReader.Place start, int headerLine) {
         return text.error(
                 start,
                 "Is this a title row? Line " + headerLine + " looks like a header.",

@@ -6,14 +6,14 @@ import java.util.List;
 import java.util.Objects;
 import kvctl.cli.command.cluster.ClusterLock;
 import kvctl.cli.command.cluster.DownCommand;
-import kvctl.cli.command.cluster.Starts;
+import kvctl.cli.command.cluster.NodeStarter;
 import kvctl.cli.command.cluster.UpPlan;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Home;
-import kvctl.cluster.local.Recorded;
-import kvctl.cluster.process.Fleet;
+import kvctl.cluster.local.StoredTopology;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Time;
 import kvctl.node.topology.Topology;
@@ -42,7 +42,7 @@ final class Membership {
                 : ClusterDir.selected(
                         Home.of(shell.console().env()), shell.settings().cluster());
         this.restoredMs = dir.restoredMs();
-        this.topology = Recorded.read(dir);
+        this.topology = StoredTopology.read(dir);
     }
 
     /** The nodes were named by addresses, and run elsewhere. */
@@ -76,7 +76,7 @@ final class Membership {
                         "Cluster '" + dir.name() + "' was returned to a checkpoint meanwhile, so nothing was done.",
                         "check with kvctl status, then run the command again");
             }
-            topology = Recorded.read(dir);
+            topology = StoredTopology.read(dir);
             return work.run();
         });
     }
@@ -120,7 +120,7 @@ final class Membership {
         if (node != null) {
             write(topology.removing(node.id()));
         }
-        new Fleet(dir).stop(List.of(name), DownCommand.STOP_MS);
+        new ProcessManager(dir).stop(List.of(name), DownCommand.STOP_MS);
         dir.forgetNode(name);
     }
 
@@ -160,13 +160,13 @@ final class Membership {
     /** Every node of this machine reads it at its next start. */
     void write(Topology next) throws IOException {
         topology = next;
-        Recorded.write(dir, next);
-        dir.write(Recorded.endpoints(next, dir.endpoints().startedMs()));
+        StoredTopology.write(dir, next);
+        dir.write(StoredTopology.endpoints(next, dir.endpoints().startedMs()));
     }
 
     /** Starts a node, and waits until it has found its leaders. */
     void start(Topology.Node node, long waitMs) throws IOException {
-        new Starts(shell, dir, topology).join(List.of(node), waitMs);
+        new NodeStarter(shell, dir, topology).join(List.of(node), waitMs);
     }
 
     /** Spreads the replicas, and waits until they are in place. */

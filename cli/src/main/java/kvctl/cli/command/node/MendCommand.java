@@ -8,8 +8,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.cluster.ClusterLock;
-import kvctl.cli.command.cluster.Starts;
-import kvctl.cli.core.options.Places;
+import kvctl.cli.command.cluster.NodeStarter;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
@@ -17,7 +17,7 @@ import kvctl.client.KvException;
 import kvctl.cluster.RunningFaults;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun.State;
-import kvctl.cluster.process.Fleet;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.node.topology.Topology;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
@@ -52,7 +52,7 @@ public final class MendCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = Starts.waitMs(shell, wait);
+        long waitMs = NodeStarter.waitMs(shell, wait);
         ClusterDir dir = shell.connection().target().dir();
         List<Mended> mended = new ArrayList<>();
         if (dir == null) {
@@ -82,7 +82,7 @@ public final class MendCommand implements Callable<Integer> {
     /** Who is paused can't end its faults, and who is started needs its links. */
     private void mend(ClusterDir dir, List<Mended> mended, long waitMs) throws IOException {
         Topology topology = ProcessCommand.topology(dir);
-        Fleet fleet = new Fleet(dir);
+        ProcessManager fleet = new ProcessManager(dir);
         List<Topology.Node> down = new ArrayList<>();
         for (Topology.Node node : topology.present()) {
             if (fleet.state(node.name()) == State.PAUSED) {
@@ -97,12 +97,12 @@ public final class MendCommand implements Callable<Integer> {
             heal(mended);
         }
         if (!down.isEmpty()) {
-            new Starts(shell, dir, topology).start(down, waitMs);
+            new NodeStarter(shell, dir, topology).start(down, waitMs);
         }
     }
 
     private void heal(List<Mended> mended) {
-        RunningFaults faults = new Places(shell).faults();
+        RunningFaults faults = new NodeResolver(shell).faults();
         Map<String, String> texts = new LinkedHashMap<>();
         faults.inForce().forEach(fault -> texts.putIfAbsent(fault.id(), fault.description()));
         List<String> silent = faults.heal(List.of(""));

@@ -5,7 +5,7 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.List;
 import java.util.concurrent.Callable;
-import kvctl.cli.command.cluster.Starts;
+import kvctl.cli.command.cluster.NodeStarter;
 import kvctl.cli.command.cluster.UpPlan;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
@@ -13,7 +13,7 @@ import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.local.Launch;
-import kvctl.cluster.process.Fleet;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
@@ -73,7 +73,7 @@ public final class NodeAddCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = Starts.waitMs(shell, wait);
+        long waitMs = NodeStarter.waitMs(shell, wait);
         if (host != null) {
             return announce();
         }
@@ -201,7 +201,7 @@ public final class NodeAddCommand implements Callable<Integer> {
     private void show(Membership cluster) {
         Topology.Node node = cluster.topology().node(name);
         try (Rows rows = shell.row("node-add", Column.text("node"), Column.text("addr"), Column.number("pid"))) {
-            rows.row(name, node.address(), new Fleet(cluster.dir()).pid(name));
+            rows.row(name, node.address(), new ProcessManager(cluster.dir()).pid(name));
         }
     }
 }

@@ -3,7 +3,7 @@ package kvctl.cli.command.node;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
-import kvctl.cli.command.cluster.Starts;
+import kvctl.cli.command.cluster.NodeStarter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Rows;
@@ -61,7 +61,7 @@ final class NodeRemoveCommand implements Callable<Integer> {
             }
         }
         if (cluster != null) {
-            cluster.holding(Starts.waitMs(shell, null), () -> {
+            cluster.holding(NodeStarter.waitMs(shell, null), () -> {
                 cluster.clearLeftover(name);
                 return 0;
             });

@@ -5,13 +5,13 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import kvctl.cli.command.cluster.DownCommand;
-import kvctl.cli.command.cluster.Starts;
+import kvctl.cli.command.cluster.NodeStarter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Question;
+import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cluster.process.Fleet;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.node.NodeMain;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
@@ -50,27 +50,28 @@ final class NodeReplaceCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = Starts.waitMs(shell, wait);
+        long waitMs = NodeStarter.waitMs(shell, wait);
         Membership cluster = new Membership(shell);
         ShardMap.Node node = NodeSelector.named(shell.connection().freshMap(), name);
         boolean asks = !yes
                 && shell.console().interactive()
                 && !NodeMain.hasLostData(cluster.dir().dataDir(name));
-        if (asks && !Question.yes(shell.console(), "Delete all data on " + name + "?")) {
+        if (asks && !ConfirmPrompt.yes(shell.console(), "Delete all data on " + name + "?")) {
             throw new UserException(
                     ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");
         }
         cluster.holding(() -> {
             // Under the lock: of two that are replaced at the same time, each would count on the other.
-            Safe.check(shell, cluster.dir(), node);
-            new Fleet(cluster.dir()).stop(List.of(name), DownCommand.STOP_MS);
+            RemovalSafetyCheck.check(shell, cluster.dir(), node);
+            new ProcessManager(cluster.dir()).stop(List.of(name), DownCommand.STOP_MS);
             cluster.dir().forgetNode(name);
             cluster.start(cluster.topology().node(node.nodeId()), waitMs);
             return 0;
         });
-        Safe.await(shell, Safe.look(shell), FOREVER_MS, safe -> safe.isWhole(node.nodeId()));
+        RemovalSafetyCheck.await(
+                shell, RemovalSafetyCheck.look(shell), FOREVER_MS, safe -> safe.isWhole(node.nodeId()));
         try (Rows rows = shell.row("node-replace", Column.text("node"), Column.number("pid"))) {
-            rows.row(name, new Fleet(cluster.dir()).pid(name));
+            rows.row(name, new ProcessManager(cluster.dir()).pid(name));
         }
         return 0;
     }

@@ -13,10 +13,10 @@ import java.util.concurrent.Callable;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import kvctl.cli.command.cluster.ClusterLock;
-import kvctl.cli.command.cluster.Starts;
+import kvctl.cli.command.cluster.NodeStarter;
 import kvctl.cli.command.cluster.UpPlan;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.options.NodeSelector;
-import kvctl.cli.core.options.Places;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
@@ -26,9 +26,9 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.Home;
 import kvctl.cluster.local.NodeRun.State;
-import kvctl.cluster.local.Recorded;
-import kvctl.cluster.process.Cost;
-import kvctl.cluster.process.Fleet;
+import kvctl.cluster.local.StoredTopology;
+import kvctl.cluster.process.OutageImpact;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
@@ -81,7 +81,7 @@ public final class ProcessCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = Starts.waitMs(shell, wait);
+        long waitMs = NodeStarter.waitMs(shell, wait);
         ClusterDir dir = ClusterDir.selected(
                 Home.of(shell.console().env()), shell.settings().cluster());
         return doTo(dir, waitMs);
@@ -108,20 +108,20 @@ public final class ProcessCommand implements Callable<Integer> {
             List<String> names = nodes.stream().map(Topology.Node::name).toList();
             Set<String> working =
                     running(dir).stream().map(Endpoints.Node::name).collect(Collectors.toSet());
-            Fleet fleet = new Fleet(dir);
+            ProcessManager fleet = new ProcessManager(dir);
             Map<String, Long> oldPids = new LinkedHashMap<>();
             names.forEach(node -> oldPids.put(node, fleet.pid(node)));
             act(dir, topology, nodes, waitMs);
             if (!verb.interrupts() || verb == NodeVerb.RESTART) {
                 alignSlowMotion(before, nodes);
             }
-            Cost cost = Cost.NOTHING;
+            OutageImpact cost = OutageImpact.NOTHING;
             Map<String, List<String>> led = new TreeMap<>();
             if (verb.interrupts()) {
                 boolean isLedAgain = verb == NodeVerb.RESTART && (!manner.atOnce() || topology.program() != null);
                 cost = isLedAgain
                         ? cost
-                        : Cost.of(topology, before, Set.copyOf(names), working, verb != NodeVerb.RESTART);
+                        : OutageImpact.of(topology, before, Set.copyOf(names), working, verb != NodeVerb.RESTART);
                 names.forEach(node -> led.put(node, before.leads(node)));
             }
             show(fleet, oldPids, led, cost);
@@ -166,7 +166,7 @@ public final class ProcessCommand implements Callable<Integer> {
 
     public static Topology topology(ClusterDir dir) {
         try {
-            return Recorded.read(dir);
+            return StoredTopology.read(dir);
         } catch (TopologyException e) {
             throw UpPlan.invalid(e);
         }
@@ -204,7 +204,7 @@ public final class ProcessCommand implements Callable<Integer> {
         }
         String node = unfit.name();
         State state = dir.state(node);
-        long pid = new Fleet(dir).pid(node);
+        long pid = new ProcessManager(dir).pid(node);
         throw new UserException(
                 ExitCode.CONFLICT,
                 node + " " + predicate(state, true) + (pid == 0 ? "" : " (pid " + pid + ")") + ": nothing to "
@@ -253,8 +253,8 @@ public final class ProcessCommand implements Callable<Integer> {
     }
 
     private void act(ClusterDir dir, Topology topology, List<Topology.Node> chosen, long waitMs) throws IOException {
-        Fleet fleet = new Fleet(dir);
-        Starts starts = new Starts(shell, dir, topology);
+        ProcessManager fleet = new ProcessManager(dir);
+        NodeStarter starts = new NodeStarter(shell, dir, topology);
         List<String> names = chosen.stream().map(Topology.Node::name).toList();
         switch (verb) {
             case KILL -> fleet.kill(names);
@@ -289,7 +289,7 @@ public final class ProcessCommand implements Callable<Integer> {
                 .anyMatch(node -> node.faults().contains(SlowMotion.ID));
         boolean mayHaveBeen = verb == NodeVerb.RESUME && back.get(0).settings().faults();
         if (isSlow || mayHaveBeen && !before.answers().isEmpty()) {
-            SlowMotion.align(new Places(shell).faults(), before.answers().keySet());
+            SlowMotion.align(new NodeResolver(shell).faults(), before.answers().keySet());
         }
     }
 
@@ -314,7 +314,8 @@ public final class ProcessCommand implements Callable<Integer> {
                 Column.text("without_quorum"));
     }
 
-    private void show(Fleet fleet, Map<String, Long> oldPids, Map<String, List<String>> led, Cost cost) {
+    private void show(
+            ProcessManager fleet, Map<String, Long> oldPids, Map<String, List<String>> led, OutageImpact cost) {
         try (Rows rows = columns()) {
             oldPids.forEach((name, old) -> {
                 long now = fleet.pid(name);

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.cluster.ClusterLock;
-import kvctl.cli.command.cluster.Starts;
+import kvctl.cli.command.cluster.NodeStarter;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
@@ -67,7 +67,7 @@ final class RepairCommand implements Callable<Integer> {
         Path data = dir.dataDir(name).resolve("env");
         Path aside = free(data);
         ClusterLock.holding(shell, dir, () -> {
-            try (RollingRestart restart = new RollingRestart(new Starts(shell, dir, topology))) {
+            try (RollingRestart restart = new RollingRestart(new NodeStarter(shell, dir, topology))) {
                 restart.repair(node, () -> Files.move(data, aside), Durations.parseMs(wait));
             }
             return null;

@@ -2,7 +2,7 @@ package kvctl.cli.command.node;
 
 import java.io.IOException;
 import java.util.concurrent.Callable;
-import kvctl.cli.command.cluster.Starts;
+import kvctl.cli.command.cluster.NodeStarter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.local.ClusterDir;
@@ -49,6 +49,7 @@ final class RestartCommand implements Callable<Integer> {
         ClusterDir dir = ClusterDir.selected(
                 Home.of(shell.console().env()),
                 name != null ? name : shell.settings().cluster());
-        return new ProcessCommand(shell, CommandTable.of("restart")).doToAll(dir, manner, Starts.waitMs(shell, wait));
+        return new ProcessCommand(shell, CommandTable.of("restart"))
+                .doToAll(dir, manner, NodeStarter.waitMs(shell, wait));
     }
 }

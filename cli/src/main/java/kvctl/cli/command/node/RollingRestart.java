@@ -7,7 +7,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
-import kvctl.cli.command.cluster.Starts;
+import kvctl.cli.command.cluster.NodeStarter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
@@ -39,12 +39,12 @@ final class RollingRestart implements AutoCloseable {
     /** Longest that one group is handed over. After that the node tries it once more by itself while it stops. */
     private static final long HAND_OVER_MS = 2_000;
 
-    private final Starts starts;
+    private final NodeStarter starts;
     private final Shell shell;
     private final KvClient client;
     private final Set<Integer> restarted = new HashSet<>();
 
-    RollingRestart(Starts starts) {
+    RollingRestart(NodeStarter starts) {
         this.starts = starts;
         this.shell = starts.shell();
         Endpoints endpoints = starts.dir().endpoints();
@@ -87,9 +87,9 @@ final class RollingRestart implements AutoCloseable {
      * @throws UserException if a group of it could not go on without it, or has nobody to copy from, and that does not
      *     pass soon: nothing was done
      */
-    void repair(Topology.Node node, Starts.Between between, long waitMs) throws IOException {
-        ShardMap.Group group =
-                Safe.awaitWithout(shell, starts.dir(), this::look, node.id()).needing(node.id());
+    void repair(Topology.Node node, NodeStarter.Between between, long waitMs) throws IOException {
+        ShardMap.Group group = RemovalSafetyCheck.awaitWithout(shell, starts.dir(), this::look, node.id())
+                .needing(node.id());
         if (group != null) {
             throw new UserException(
                     ExitCode.UNSAFE,
@@ -138,11 +138,12 @@ final class RollingRestart implements AutoCloseable {
                 .collect(Collectors.toSet());
         boolean forgets = starts.topology().isInMemory();
         boolean mayCure = nodes.size() == 1 && !forgets; // It may be what the others lack; its data is on its disk.
-        Safe safe = Safe.await(shell, this::look, mayCure ? ClusterView.ELECTION_MS : waitMs, each -> {
-            Safe.Gap gap = each.gap(next.id(), down, forgets);
-            return gap == null || down.contains(gap.nodeId());
-        });
-        Safe.Gap gap = safe.gap(next.id(), down, forgets);
+        RemovalSafetyCheck safe =
+                RemovalSafetyCheck.await(shell, this::look, mayCure ? ClusterView.ELECTION_MS : waitMs, each -> {
+                    RemovalSafetyCheck.Gap gap = each.gap(next.id(), down, forgets);
+                    return gap == null || down.contains(gap.nodeId());
+                });
+        RemovalSafetyCheck.Gap gap = safe.gap(next.id(), down, forgets);
         if (gap == null || mayCure) {
             return;
         }

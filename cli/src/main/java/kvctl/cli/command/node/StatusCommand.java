@@ -4,17 +4,17 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.Home;
 import kvctl.cluster.local.NodeRun.State;
-import kvctl.cluster.process.Fleet;
+import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.view.Survey;
-import kvctl.cluster.view.Wiped;
+import kvctl.cluster.view.WipedNode;
 import kvctl.node.NodeMain;
 import kvctl.protocol.NodeStatus;
 import kvctl.text.UserException;
@@ -85,7 +85,7 @@ final class StatusCommand implements Callable<Integer> {
 
     private void show(ClusterDir dir, Rows rows) {
         Endpoints endpoints = dir.endpoints();
-        Fleet fleet = new Fleet(dir);
+        ProcessManager fleet = new ProcessManager(dir);
         List<Endpoints.Node> running = endpoints.nodes().stream()
                 .filter(node -> fleet.state(node.name()) == State.RUNNING)
                 .toList();
@@ -98,7 +98,8 @@ final class StatusCommand implements Callable<Integer> {
             List<String> holds = status == null
                     ? List.of()
                     : status.replicas().stream().map(NodeStatus.Replica::group).toList();
-            Ink ink = status != null ? Ink.GREEN : state == State.STOPPED || state == State.NEW ? Ink.DIM : Ink.RED;
+            Color ink =
+                    status != null ? Color.GREEN : state == State.STOPPED || state == State.NEW ? Color.DIM : Color.RED;
             rows.row(
                     Arrays.asList(null, null, ink),
                     dir.name(),
@@ -113,7 +114,7 @@ final class StatusCommand implements Callable<Integer> {
                     status == null ? null : (Object) status.dataBytes(),
                     status == null ? List.of() : survey.apart(node.name()));
             if (status == null && NodeMain.hasLostData(dir.dataDir(node.name()))) {
-                shell.note(Wiped.note(node.name()));
+                shell.note(WipedNode.note(node.name()));
             }
         }
     }

@@ -13,8 +13,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Consumer;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.TerminalModes;
 import kvctl.cli.core.shell.CommandRun;
 import kvctl.cli.core.shell.Position;
@@ -22,7 +22,7 @@ import kvctl.cli.core.shell.Runner;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.TypedLines;
 import kvctl.cli.core.syntax.CommandReader;
-import kvctl.cli.core.syntax.Copied;
+import kvctl.cli.core.syntax.PastePrefix;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.core.syntax.Words;
 import kvctl.client.Result;
@@ -61,7 +61,7 @@ public final class Repl {
     private final ClusterPoll poll;
     private final CommandLine root;
     private final LineReaderImpl reader;
-    private final Backslash backslash;
+    private final MetaCommands backslash;
     private final ArrayDeque<String> waitingNotices = new ArrayDeque<>();
     private AutosuggestionWidgets suggestions;
     private HistorySearch search;
@@ -81,7 +81,7 @@ public final class Repl {
         this.poll = new ClusterPoll(shell.console().env(), shell.base(), this::looked);
         this.root = commands.tree();
         this.reader = reader();
-        this.backslash = new Backslash(shell, this, commands);
+        this.backslash = new MetaCommands(shell, this, commands);
         shell.enterRepl();
         shell.console().terminal(terminal);
     }
@@ -302,9 +302,9 @@ public final class Repl {
                         : "cluster " + seen.name() + ", " + seen.view().up() + " of "
                                 + seen.view().nodes().size() + " nodes up, "
                                 + Words.count(seen.view().map().dataGroups().size(), "group");
-        console.line(console.paint(Ink.BOLD, "kvctl " + Build.THIS.number()) + "  " + cluster);
+        console.line(console.paint(Color.BOLD, "kvctl " + Build.THIS.number()) + "  " + cluster);
         console.line(console.paint(
-                Ink.DIM, "Type ? for help, 'help prompt' for the next line, TAB to complete, \\q to leave."));
+                Color.DIM, "Type ? for help, 'help prompt' for the next line, TAB to complete, \\q to leave."));
     }
 
     private String prompt() {
@@ -391,7 +391,7 @@ public final class Repl {
         Tokenizer.Line line = Tokenizer.split(text);
         TypedLines listener = shell.typedLines();
         boolean isComment = line.tokens().isEmpty() && line.state() != Tokenizer.State.BAD;
-        int before = Copied.before(line.words());
+        int before = PastePrefix.before(line.words());
         boolean isOwn = !isComment
                 && !line.tokens().isEmpty()
                 && line.tokens().get(before).text().startsWith("\\");
@@ -414,7 +414,7 @@ public final class Repl {
 
     /** The line with its command as it is called here. */
     String meant(String text) {
-        return Typed.meant(root, text);
+        return InputAliases.meant(root, text);
     }
 
     /** Runs a command with its timing. Returns its exit code. */
@@ -489,7 +489,7 @@ public final class Repl {
         }
         for (String notice : takeNotices()) {
             showPrompt(prompt());
-            reader.printAbove(shell.console().paint(Ink.YELLOW, notice));
+            reader.printAbove(shell.console().paint(Color.YELLOW, notice));
         }
         String now = prompt();
         if (!now.equals(shownPrompt)) {
@@ -542,7 +542,7 @@ public final class Repl {
 
     private void showWaitingNotices() {
         for (String notice : takeNotices()) {
-            shell.console().note(shell.console().paintErr(Ink.YELLOW, notice));
+            shell.console().note(shell.console().paintErr(Color.YELLOW, notice));
         }
     }
 

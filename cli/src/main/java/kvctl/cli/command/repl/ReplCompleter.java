@@ -9,7 +9,7 @@ import kvctl.cli.core.output.Format;
 import kvctl.cli.core.shell.Consistency;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
-import kvctl.cli.core.syntax.Copied;
+import kvctl.cli.core.syntax.PastePrefix;
 import kvctl.cli.core.syntax.Words;
 import kvctl.cluster.local.Checkpoint;
 import kvctl.cluster.local.ClusterDir;
@@ -54,14 +54,14 @@ final class ReplCompleter implements Completer {
         if (words.get(0).startsWith("\\")) {
             backslash(words, word, candidates);
         } else {
-            command(words, Copied.before(words.toArray(String[]::new)), word, candidates);
+            command(words, PastePrefix.before(words.toArray(String[]::new)), word, candidates);
         }
     }
 
     private void backslash(List<String> words, String word, List<Candidate> candidates) {
         String name = words.get(0);
         if (words.size() == 1) {
-            Backslash.NAMES.forEach(each -> candidates.add(candidate(each, "repl", Backslash.describe(each))));
+            MetaCommands.NAMES.forEach(each -> candidates.add(candidate(each, "repl", MetaCommands.describe(each))));
         } else if (name.equals("\\watch")) {
             int first = words.size() > 2 && words.get(1).matches("[0-9.]+(ms|s|m)?") ? 2 : 1;
             command(words, first, word, candidates);
@@ -89,8 +89,8 @@ final class ReplCompleter implements Completer {
             } else if (each.startsWith("-") && each.length() > 1) {
                 OptionSpec option = spec.optionsMap().get(each);
                 open = option != null && option.arity().max() > 0 ? option : null;
-            } else if (positional == 0 && Typed.command(spec.commandLine(), each) != null) {
-                spec = Typed.command(spec.commandLine(), each).getCommandSpec();
+            } else if (positional == 0 && InputAliases.command(spec.commandLine(), each) != null) {
+                spec = InputAliases.command(spec.commandLine(), each).getCommandSpec();
             } else if (spec.parser().stopAtPositional()
                     && (positional > 0 || root.getSubcommands().containsKey(each))) {
                 command(words, i, word, candidates); // The command inside of expect.

@@ -2,7 +2,7 @@ package kvctl.cli.command.repl;
 
 import java.util.List;
 import kvctl.cli.core.syntax.CommandReader;
-import kvctl.cli.core.syntax.Copied;
+import kvctl.cli.core.syntax.PastePrefix;
 import kvctl.cli.core.syntax.Tokenizer;
 import org.jline.reader.Highlighter;
 import org.jline.reader.LineReader;
@@ -46,7 +46,7 @@ final class ReplHighlighter implements Highlighter {
         CommandLine command = root;
         boolean values = false;
         List<Tokenizer.Token> tokens = line.tokens();
-        int before = Copied.before(line.words());
+        int before = PastePrefix.before(line.words());
         for (int i = 0; i < before; i++) {
             boolean ours = tokens.get(i).text().equals("kvctl");
             paint(styles, tokens.get(i).start(), tokens.get(i).end(), ours ? KNOWN : COMMENT);
@@ -54,11 +54,11 @@ final class ReplHighlighter implements Highlighter {
         for (int i = before; i < tokens.size(); i++) {
             Tokenizer.Token token = tokens.get(i);
             AttributedStyle style = null;
-            String name = values ? null : Typed.name(command, token.text());
-            CommandLine next = values ? null : Typed.command(command, token.text());
+            String name = values ? null : InputAliases.name(command, token.text());
+            CommandLine next = values ? null : InputAliases.command(command, token.text());
             boolean typing = token.end() == length;
             if (i == before && token.text().startsWith("\\")) {
-                style = Backslash.NAMES.contains(token.text()) ? KNOWN : typing ? null : BAD;
+                style = MetaCommands.NAMES.contains(token.text()) ? KNOWN : typing ? null : BAD;
                 values = true;
             } else if (token.quote() != 0) {
                 style = QUOTED;

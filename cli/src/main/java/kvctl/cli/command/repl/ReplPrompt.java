@@ -1,6 +1,6 @@
 package kvctl.cli.command.repl;
 
-import kvctl.cli.core.output.Ink;
+import kvctl.cli.core.output.Color;
 import kvctl.cluster.view.ClusterView;
 
 /** The prompt, from what is known of the cluster; it never asks. */
@@ -37,15 +37,15 @@ final class ReplPrompt {
     /** The same with colours. */
     static String painted(ClusterPoll.Seen seen, String pattern) {
         String text = text(seen, pattern);
-        text = text.replace("NO-QUORUM", Ink.RED.on("NO-QUORUM"))
-                .replace("(not connected)", Ink.YELLOW.on("(not connected)"));
+        text = text.replace("NO-QUORUM", Color.RED.on("NO-QUORUM"))
+                .replace("(not connected)", Color.YELLOW.on("(not connected)"));
         int down = seen.view() == null
                 ? 0
                 : seen.view().nodes().size() - seen.view().up();
         if (down > 0) {
-            text = text.replace(" !" + down, " " + Ink.YELLOW.on("!" + down));
+            text = text.replace(" !" + down, " " + Color.YELLOW.on("!" + down));
         }
         String name = seen.name();
-        return name != null && text.startsWith(name) ? Ink.BOLD.on(name) + text.substring(name.length()) : text;
+        return name != null && text.startsWith(name) ? Color.BOLD.on(name) + text.substring(name.length()) : text;
     }
 }

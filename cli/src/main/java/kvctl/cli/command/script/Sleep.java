@@ -1,7 +1,7 @@
 package kvctl.cli.command.script;
 
 import java.util.concurrent.Callable;
-import kvctl.cli.core.options.DurationWord;
+import kvctl.cli.core.options.DurationConverter;
 import kvctl.cli.core.shell.Shell;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -13,7 +13,7 @@ import picocli.CommandLine.Parameters;
 public final class Sleep implements Callable<Integer> {
     private final Shell shell;
 
-    @Parameters(paramLabel = "TIME", converter = DurationWord.class, description = "How long: 500ms, 2s, 1m.")
+    @Parameters(paramLabel = "TIME", converter = DurationConverter.class, description = "How long: 500ms, 2s, 1m.")
     private long ms;
 
     public Sleep(Shell shell) {

@@ -10,8 +10,8 @@ import kvctl.cli.core.shell.Target;
 import kvctl.cli.core.syntax.Words;
 import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.Lost;
-import kvctl.cluster.view.Wiped;
+import kvctl.cluster.view.LostQuorums;
+import kvctl.cluster.view.WipedNode;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
@@ -105,16 +105,16 @@ public final class Wait implements Callable<Integer> {
 
     /** @throws UserException if no waiting helps */
     private void refuseToWait(ClusterView view) {
-        Lost lost = view.lost();
+        LostQuorums lost = view.lost();
         boolean isConcerned = state.equals(HEALTHY)
                 || lost.groups().contains(NodeSelector.group(view.map(), state).name());
         Target target = shell.connection().target();
         if (lost.isForGood() && isConcerned) {
             throw new UserException(ExitCode.EXPECTATION, lost.text(), lost.wayOut(target.name()));
         }
-        List<String> wiped = Wiped.among(view, target.dir());
+        List<String> wiped = WipedNode.among(view, target.dir());
         if (state.equals(HEALTHY) && !wiped.isEmpty()) {
-            throw Wiped.error(ExitCode.EXPECTATION, wiped.get(0));
+            throw WipedNode.error(ExitCode.EXPECTATION, wiped.get(0));
         }
     }
 

@@ -3,9 +3,9 @@ package kvctl.cli.command.shard;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.random.RandomGenerator;
-import kvctl.cli.core.monitor.NodeLook;
+import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.options.NodeSelector;
-import kvctl.cli.core.options.Places;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
@@ -47,7 +47,7 @@ public final class Campaign implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Places places = new Places(shell);
+        NodeResolver places = new NodeResolver(shell);
         ShardMap.Group group = Replica.group(shell.connection().map(), name);
         List<String> nodes = new NodeSelector(places, RandomGenerator.getDefault()).select(words);
         for (String node : nodes) {
@@ -55,7 +55,7 @@ public final class Campaign implements Callable<Integer> {
                 throw UserException.usage(node + " has no replica of " + name + ".", "kvctl status");
             }
         }
-        NodeLook.ofEach(
+        NodePollResult.ofEach(
                 shell.connection(),
                 nodes.stream().map(places::id).toList(),
                 (client, id) -> Replicas.campaign(client, id, group.groupId(), Long.MAX_VALUE));

@@ -55,7 +55,7 @@ final class Changes {
         checkOptions();
         long number = expect == null ? 0 : expect;
         if (!anyway && !plan) {
-            Majorities.require(shell, change, number);
+            QuorumPrecheck.require(shell, change, number);
         }
         return tell(shell, verb, decided(shell, verb + " " + what, change, number), isOfReplicas(change));
     }

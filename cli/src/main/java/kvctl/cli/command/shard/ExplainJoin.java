@@ -52,7 +52,7 @@ final class ExplainJoin implements Callable<Integer> {
     public Integer call() {
         travels.clear();
         Change.Join join = new Join(shell).groups(words);
-        Majorities.require(shell, join, 0);
+        QuorumPrecheck.require(shell, join, 0);
         startNs = shell.time().nowNs();
         Response.Reconfigured change = shell.connection().reconfigure("join " + String.join(" ", words), join, 0);
         long decidedMs = sinceMs();

@@ -2,9 +2,9 @@ package kvctl.cli.command.shard;
 
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.Rates;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.SizeText;
@@ -29,7 +29,7 @@ public final class Migrate {
         Format format = shell.settings().format();
         if (format == Format.AUTO || format == Format.RAW) {
             if (shell.console().outIsTty() && !shell.settings().quiet()) {
-                shell.console().line(shell.console().paint(Ink.GREEN, "ok") + "  " + text);
+                shell.console().line(shell.console().paint(Color.GREEN, "ok") + "  " + text);
             }
             return 0;
         }

@@ -9,9 +9,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.shell.Connection;
@@ -24,7 +24,7 @@ import kvctl.client.Machines;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.Wiped;
+import kvctl.cluster.view.WipedNode;
 import kvctl.protocol.Build;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.Tls;
@@ -86,20 +86,21 @@ public final class Doctor implements Callable<Integer> {
             UserException known = shell.errors().known(e);
             String advice = known.hint() == null
                     ? "Look at the processes of the nodes, and at their logs."
-                    : Examination.sentence(known.hint());
-            return Examination.without(here(target, List.of()), known.getMessage(), advice);
+                    : DoctorChecks.sentence(known.hint());
+            return DoctorChecks.without(here(target, List.of()), known.getMessage(), advice);
         }
         long limitMs = shell.settings().requestMs();
         Map<Integer, String> builds = connection.ask(client -> view.versions(client, limitMs));
-        return Examination.of(here(target, Wiped.among(view, target.dir())), view, builds, answers(connection, view));
+        return DoctorChecks.of(
+                here(target, WipedNode.among(view, target.dir())), view, builds, answers(connection, view));
     }
 
     /** The answers by the names of the nodes, in the order of the map. */
-    private Map<String, Examination.Answer> answers(Connection connection, ClusterView view) {
+    private Map<String, DoctorChecks.Answer> answers(Connection connection, ClusterView view) {
         return view.byName(connection.ask(client -> view.askEach(id -> {
             long askedMs = System.currentTimeMillis();
             return Machines.vitals(client, id, shell.settings().requestMs())
-                    .thenApply(vitals -> new Examination.Answer(vitals, askedMs, System.currentTimeMillis()));
+                    .thenApply(vitals -> new DoctorChecks.Answer(vitals, askedMs, System.currentTimeMillis()));
         })));
     }
 
@@ -115,7 +116,7 @@ public final class Doctor implements Callable<Integer> {
         return value == null ? "" : " " + name + " " + Words.quoted(value);
     }
 
-    private Examination.Here here(Target target, List<String> wiped) {
+    private DoctorChecks.Here here(Target target, List<String> wiped) {
         ClusterDir dir = target.dir();
         Map<String, List<FileFlaw>> data = new LinkedHashMap<>();
         List<Path> secrets = new ArrayList<>();
@@ -131,7 +132,7 @@ public final class Doctor implements Callable<Integer> {
         if (shell.settings().access().tokenFile() != null) {
             secrets.add(Path.of(shell.settings().access().tokenFile()));
         }
-        return new Examination.Here(
+        return new DoctorChecks.Here(
                 target.name(),
                 command(),
                 Build.THIS.name(),
@@ -185,10 +186,10 @@ public final class Doctor implements Callable<Integer> {
     /** A table would cut the sentences at the edge of the terminal. */
     private void draw(Finding finding) {
         Console console = shell.console();
-        Ink ink = switch (finding.level()) {
-            case OK -> Ink.GREEN;
-            case WARNING -> Ink.YELLOW;
-            case PROBLEM -> Ink.RED;
+        Color ink = switch (finding.level()) {
+            case OK -> Color.GREEN;
+            case WARNING -> Color.YELLOW;
+            case PROBLEM -> Color.RED;
         };
         String before = console.paint(ink, TextWidth.fit(finding.level().word(), LEVEL_COLUMNS))
                 + TextWidth.fit(finding.check(), CHECK_COLUMNS);
@@ -198,7 +199,7 @@ public final class Doctor implements Callable<Integer> {
             before = indent;
         }
         if (finding.advice() != null) {
-            lines(finding.advice()).forEach(line -> console.line(indent + console.paint(Ink.CYAN, line)));
+            lines(finding.advice()).forEach(line -> console.line(indent + console.paint(Color.CYAN, line)));
         }
     }
 

@@ -1,12 +1,12 @@
 package kvctl.cli.command.status;
 
 import java.util.List;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
-import kvctl.cluster.local.StageDir;
+import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
@@ -31,11 +31,11 @@ final class ProgramStatus {
                 Column.size("data_bytes", "DATA"))) {
             view.nodes().forEach(node -> row(rows, view, node, node.replica(group.groupId())));
         }
-        Spare spare = Spare.of(view, group);
+        FaultTolerance spare = FaultTolerance.of(view, group);
         // Redis has a master, but no majority has a say in it.
         if (spare.quorum().isUntold()
-                || !StageDir.hasPorts(shell.connection().target().dir())) {
-            Spare.sentences(List.of(spare)).forEach(shell.console()::line);
+                || !ProgramHostDir.hasPorts(shell.connection().target().dir())) {
+            FaultTolerance.sentences(List.of(spare)).forEach(shell.console()::line);
         }
     }
 
@@ -44,14 +44,14 @@ final class ProgramStatus {
         String address = node.place().host() + ":" + node.place().port();
         if (replica == null) {
             String state = node.problem().code() == KvException.Code.UNREACHABLE ? "down" : "silent";
-            rows.row(List.of(Ink.PLAIN, Ink.RED), "x " + name, state, null, address, null, null, null, null, null);
+            rows.row(List.of(Color.PLAIN, Color.RED), "x " + name, state, null, address, null, null, null, null, null);
             return;
         }
         boolean leads = node.equals(view.leader(replica.groupId()));
         boolean isApart = node.apart(replica.groupId(), view.leaderId(replica.groupId())) != null;
         boolean isTold = !replica.is(Role.UNTOLD);
         rows.row(
-                List.of(leads ? Ink.BOLD : Ink.PLAIN, Ink.GREEN),
+                List.of(leads ? Color.BOLD : Color.PLAIN, Color.GREEN),
                 (leads ? "* " : isApart ? "~ " : "  ") + name,
                 "up",
                 node.status().pid(),

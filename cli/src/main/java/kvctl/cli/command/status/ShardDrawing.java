@@ -1,8 +1,8 @@
 package kvctl.cli.command.status;
 
 import java.util.List;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Ink;
 import kvctl.protocol.ShardMap;
 
 /**
@@ -11,7 +11,7 @@ import kvctl.protocol.ShardMap;
  */
 public final class ShardDrawing {
     private static final String SIGNS = "123456789abcdefghijklmnopqrstuvwxyz";
-    private static final Ink[] INKS = {Ink.GREEN, Ink.CYAN, Ink.YELLOW, Ink.MAGENTA, Ink.BLUE};
+    private static final Color[] INKS = {Color.GREEN, Color.CYAN, Color.YELLOW, Color.MAGENTA, Color.BLUE};
     private static final int PER_LINE = 32;
 
     private final Console console;

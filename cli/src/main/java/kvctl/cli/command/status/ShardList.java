@@ -2,10 +2,10 @@ package kvctl.cli.command.status;
 
 import java.util.List;
 import java.util.concurrent.Callable;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.ShardMap;
@@ -53,7 +53,7 @@ public final class ShardList implements Callable<Integer> {
             for (int shard = 0; shard < view.map().shardGroups().length; shard++) {
                 ShardStatus status = view.atOwner(shard);
                 rows.row(
-                        List.of(Ink.PLAIN, Ink.PLAIN, ink(view, shard, status)),
+                        List.of(Color.PLAIN, Color.PLAIN, ink(view, shard, status)),
                         shard,
                         view.groupName(view.map().shardGroups()[shard]),
                         state(view, shard, status),
@@ -75,10 +75,10 @@ public final class ShardList implements Callable<Integer> {
         return view.map().shardGroups()[shard] == ShardMap.NO_GROUP ? "unowned" : "silent";
     }
 
-    private static Ink ink(ShardsView view, int shard, ShardStatus status) {
+    private static Color ink(ShardsView view, int shard, ShardStatus status) {
         if (view.map().movingTo()[shard] != ShardMap.NO_GROUP) {
-            return Ink.YELLOW;
+            return Color.YELLOW;
         }
-        return status == null ? Ink.RED : Ink.GREEN;
+        return status == null ? Color.RED : Color.GREEN;
     }
 }

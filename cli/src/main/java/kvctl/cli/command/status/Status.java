@@ -9,19 +9,19 @@ import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.Json;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.client.KvException;
-import kvctl.cluster.local.StageDir;
+import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.Lost;
-import kvctl.cluster.view.Wiped;
+import kvctl.cluster.view.LostQuorums;
+import kvctl.cluster.view.WipedNode;
 import kvctl.protocol.Build;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
@@ -91,13 +91,13 @@ public final class Status implements Callable<Integer> {
         } else {
             nodes(view, versions);
         }
-        Wiped.among(view, target.dir()).forEach(node -> shell.note(Wiped.note(node)));
+        WipedNode.among(view, target.dir()).forEach(node -> shell.note(WipedNode.note(node)));
         notes(view, target.name());
         if (!ends.isEmpty()) {
             shell.note(CertificateEnds.note(ends, System.currentTimeMillis()));
         }
-        if (StageDir.isIn(target.dir())) {
-            StageDir.of(target.dir()).remarks(0).forEach(remark -> shell.note(remark.told()));
+        if (ProgramHostDir.isIn(target.dir())) {
+            ProgramHostDir.of(target.dir()).remarks(0).forEach(remark -> shell.note(remark.told()));
         }
     }
 
@@ -168,7 +168,7 @@ public final class Status implements Callable<Integer> {
                 .map(node -> node.status().store())
                 .toList();
         stores.stream().filter(NodeStatus.Store::isFull).findFirst().ifPresent(full -> shell.note(aboutFull(full)));
-        Lost lost = view.lost();
+        LostQuorums lost = view.lost();
         if (!lost.isNothing()) {
             shell.note(lost.text() + "\n" + lost.wayOut(cluster));
         } else if (stores.stream().anyMatch(store -> !store.lasts())) {
@@ -176,7 +176,7 @@ public final class Status implements Callable<Integer> {
                     "All data is in memory. It lasts while a majority of each group's nodes keeps running; a restarted"
                             + " node copies it from the others.");
         }
-        List<String> waiting = names(view, node -> node.isUp() && Wiped.isNew(node.status()));
+        List<String> waiting = names(view, node -> node.isUp() && WipedNode.isNew(node.status()));
         if (!waiting.isEmpty()) {
             List<String> absent = names(view, node -> !node.isUp());
             shell.note(String.join(", ", waiting)
@@ -232,9 +232,9 @@ public final class Status implements Callable<Integer> {
         return columns.toArray(Column[]::new);
     }
 
-    private static List<Ink> inks(Line line) {
-        Ink name = line.led() > 0 ? Ink.BOLD : Ink.PLAIN;
-        return List.of(name, line.state().equals("up") ? Ink.GREEN : Ink.RED);
+    private static List<Color> inks(Line line) {
+        Color name = line.led() > 0 ? Color.BOLD : Color.PLAIN;
+        return List.of(name, line.state().equals("up") ? Color.GREEN : Color.RED);
     }
 
     /** What the table says of one node; null where an absent node says nothing. */
@@ -278,8 +278,8 @@ public final class Status implements Callable<Integer> {
                 }
             }
             NodeStatus.Store store = node.status().store();
-            boolean wiped = Wiped.is(node.status());
-            boolean isNew = Wiped.isNew(node.status());
+            boolean wiped = WipedNode.is(node.status());
+            boolean isNew = WipedNode.isNew(node.status());
             return new Line(
                     led > 0 ? "*" : " ",
                     wiped ? "wiped" : isNew ? "new" : store.isFull() ? "full" : "up",
@@ -311,7 +311,7 @@ public final class Status implements Callable<Integer> {
                 ClusterView.Node leader = view.leader(group.groupId());
                 NodeStatus.Replica led = leader == null ? null : leader.replica(group.groupId());
                 rows.row(
-                        List.of(Ink.PLAIN, leader == null ? Ink.RED : Ink.GREEN),
+                        List.of(Color.PLAIN, leader == null ? Color.RED : Color.GREEN),
                         (leader == null ? "! " : "  ") + group.name(),
                         leader == null ? "none" : "*" + leader.place().name(),
                         led == null ? null : (Object) led.term(),
@@ -324,9 +324,9 @@ public final class Status implements Callable<Integer> {
         List<ShardMap.Group> waiting = view.groups().stream()
                 .filter(group -> !awaited(view, group).isEmpty())
                 .toList();
-        Spare.sentences(view.groups().stream()
+        FaultTolerance.sentences(view.groups().stream()
                         .filter(group -> !waiting.contains(group))
-                        .map(group -> Spare.of(view, group))
+                        .map(group -> FaultTolerance.of(view, group))
                         .toList())
                 .forEach(shell.console()::line);
         for (ShardMap.Group group : waiting) {
@@ -391,7 +391,7 @@ public final class Status implements Callable<Integer> {
             return null;
         }
         NodeStatus.Replica replica = node.replica(group.groupId());
-        if (Wiped.is(node.status()) || Wiped.isNew(node.status())) {
+        if (WipedNode.is(node.status()) || WipedNode.isNew(node.status())) {
             return null;
         }
         String name = node.place().name();

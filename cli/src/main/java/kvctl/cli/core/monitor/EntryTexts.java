@@ -25,7 +25,8 @@ public final class EntryTexts {
 
     /** The last entries of a node's logs; none if it does not answer at once, or is too old to tell. */
     public static CompletableFuture<List<EntryText>> ask(KvClient client, int nodeId, int count) {
-        return Replicas.entryTexts(client, nodeId, count, NodeLook.QUICK_MS).exceptionally(unknown -> List.of());
+        return Replicas.entryTexts(client, nodeId, count, NodePollResult.QUICK_MS)
+                .exceptionally(unknown -> List.of());
     }
 
     /** Null if no node told of that entry. */

@@ -19,7 +19,7 @@ import kvctl.cli.core.shell.Target;
 import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
-import kvctl.cluster.local.StageDir;
+import kvctl.cluster.local.ProgramHostDir;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
@@ -49,7 +49,7 @@ public final class LiveCluster implements AutoCloseable {
     private TrafficWatch traffic;
     private KvClient client;
     private volatile ShardMap map;
-    private volatile Consumer<Moment> watcher;
+    private volatile Consumer<ClusterSnapshot> watcher;
     private long ticks;
 
     /** @param nodeId where */
@@ -79,7 +79,7 @@ public final class LiveCluster implements AutoCloseable {
     }
 
     /** From now on gets each moment, on this cluster's own thread. */
-    public void watch(Consumer<Moment> newWatcher) {
+    public void watch(Consumer<ClusterSnapshot> newWatcher) {
         watcher = newWatcher;
     }
 
@@ -163,9 +163,9 @@ public final class LiveCluster implements AutoCloseable {
         while (past.size() > PAST_MOST) {
             past.remove();
         }
-        Map<Integer, Moment.Seen> seen = new HashMap<>();
+        Map<Integer, ClusterSnapshot.Seen> seen = new HashMap<>();
         nodes.forEach((id, node) -> seen.put(id, node.seen(states.getOrDefault(id, "up"))));
-        Moment now = new Moment(target.name(), known, seen, List.copyOf(past), traffic(known));
+        ClusterSnapshot now = new ClusterSnapshot(target.name(), known, seen, List.copyOf(past), traffic(known));
         if (watcher != null) {
             watcher.accept(now);
         }
@@ -178,7 +178,7 @@ public final class LiveCluster implements AutoCloseable {
         if (viewers.isEmpty() || !known.isOfPrograms() || target.dir() == null) {
             return null;
         }
-        traffic = traffic == null ? new TrafficWatch(StageDir.of(target.dir())) : traffic;
+        traffic = traffic == null ? new TrafficWatch(ProgramHostDir.of(target.dir())) : traffic;
         return traffic.next(known.nodes().stream().map(ShardMap.Node::name).toList(), System.currentTimeMillis());
     }
 
@@ -207,7 +207,7 @@ public final class LiveCluster implements AutoCloseable {
 
     /** {@code up}, {@code older}, what a command of this machine did to it, {@code starting}, {@code silent} or {@code down}. */
     private String state(ShardMap.Node place, LiveNode node) {
-        NodeLook look = node.look();
+        NodePollResult look = node.look();
         if (look != null && look.sight() != null && node.silentMs() < SILENT_MS) {
             return look.older() ? "older" : "up";
         }

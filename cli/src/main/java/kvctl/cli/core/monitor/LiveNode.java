@@ -27,7 +27,7 @@ final class LiveNode {
     private final KvClient client;
     private final int nodeId;
     private final AtomicBoolean asked = new AtomicBoolean();
-    private volatile NodeLook look;
+    private volatile NodePollResult look;
     private volatile NodeSight sight;
     private volatile List<FaultStatus> faults = List.of();
     private volatile List<ShardStatus> shards = List.of();
@@ -62,7 +62,7 @@ final class LiveNode {
         if (withEntries && !older) { // First, so that they are there when the sight is.
             EntryTexts.ask(client, nodeId, ENTRIES).thenAccept(told -> entries = told.isEmpty() ? entries : told);
         }
-        (older ? NodeLook.askOlder(client, nodeId, ASK_MS) : NodeLook.ask(client, nodeId, known, ASK_MS))
+        (older ? NodePollResult.askOlder(client, nodeId, ASK_MS) : NodePollResult.ask(client, nodeId, known, ASK_MS))
                 .whenComplete((answer, bug) -> {
                     take(answer, news);
                     asked.set(false);
@@ -79,7 +79,7 @@ final class LiveNode {
         }
     }
 
-    private void take(NodeLook answer, Consumer<List<NodeSight.Event>> news) {
+    private void take(NodePollResult answer, Consumer<List<NodeSight.Event>> news) {
         if (answer == null) {
             return;
         }
@@ -99,7 +99,7 @@ final class LiveNode {
     }
 
     /** Null: nothing yet. */
-    NodeLook look() {
+    NodePollResult look() {
         return look;
     }
 
@@ -108,7 +108,7 @@ final class LiveNode {
         return nowMs() - answeredMs;
     }
 
-    Moment.Seen seen(String state) {
-        return new Moment.Seen(state, sight, faults, shards, entries);
+    ClusterSnapshot.Seen seen(String state) {
+        return new ClusterSnapshot.Seen(state, sight, faults, shards, entries);
     }
 }

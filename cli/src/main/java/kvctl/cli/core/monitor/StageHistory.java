@@ -11,7 +11,7 @@ import java.util.List;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.NodeRun;
-import kvctl.cluster.local.StageDir;
+import kvctl.cluster.local.ProgramHostDir;
 import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.ProgramDiagnostic;
 import kvctl.text.UserException;
@@ -27,7 +27,7 @@ public record StageHistory(ClusterDir dir) {
     public record Mark(long atUs, String text, boolean isWrong) {}
 
     public MessageFiles messages() {
-        return new MessageFiles(StageDir.of(dir).root());
+        return new MessageFiles(ProgramHostDir.of(dir).root());
     }
 
     public List<String> nodes() {
@@ -37,7 +37,8 @@ public record StageHistory(ClusterDir dir) {
     /** The oldest first. */
     public List<Mark> marks() {
         List<Mark> marks = new ArrayList<>();
-        for (ProgramDiagnostic remark : ProgramDiagnostic.read(StageDir.of(dir).root())) {
+        for (ProgramDiagnostic remark :
+                ProgramDiagnostic.read(ProgramHostDir.of(dir).root())) {
             marks.add(new Mark(endOf(remark.atMs()), remark.text(), true)); // Behind the message that led to it.
         }
         for (String node : nodes()) {

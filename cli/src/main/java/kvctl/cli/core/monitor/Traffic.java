@@ -5,7 +5,7 @@ import java.util.Map;
 
 /**
  * What the page shows of a cluster of programs beside what its nodes say. Plain values, since the simulated page is compiled from
- * {@link Moment}.
+ * {@link ClusterSnapshot}.
  *
  * @param sent since the moment before; those that are alike once
  * @param perSecond messages of the last second, by type

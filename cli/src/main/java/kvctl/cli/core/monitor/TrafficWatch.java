@@ -7,7 +7,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import kvctl.cluster.local.StageDir;
+import kvctl.cluster.local.ProgramHostDir;
 import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.ProgramDiagnostic;
 
@@ -17,14 +17,14 @@ final class TrafficWatch {
     private static final int TYPES_MOST = 40;
     private static final long SECOND_MS = 1_000;
 
-    private final StageDir stage;
+    private final ProgramHostDir stage;
     private final MessageFiles messages;
     private final ArrayDeque<Counted> lately = new ArrayDeque<>();
     private long place;
 
     private record Counted(long atMs, Map<String, Integer> byType) {}
 
-    TrafficWatch(StageDir stage) {
+    TrafficWatch(ProgramHostDir stage) {
         this.stage = stage;
         this.messages = new MessageFiles(stage.root());
         this.place = messages.end();

@@ -82,26 +82,28 @@ public final class Viewers {
 
     /** Tells the pages why the picture stands still. */
     void broken(String why) {
-        viewers.forEach(viewer -> viewer.send(message("broken", SceneText.line(why))));
+        viewers.forEach(viewer -> viewer.send(message("broken", SnapshotJson.line(why))));
     }
 
     /** @param fresh the part of the moment's past that was not shown before */
-    public synchronized void show(Moment now, Collection<Happened> fresh) {
+    public synchronized void show(ClusterSnapshot now, Collection<Happened> fresh) {
         if (shownMap == null || now.map().revision() != shownMap.revision()) {
             shownMap = now.map();
-            tell("map", SceneText.map(now.cluster(), shownMap));
+            tell("map", SnapshotJson.map(now.cluster(), shownMap));
         }
         Map<Predicate<String>, String> news = new HashMap<>();
         Map<Predicate<String>, String> moments = new HashMap<>();
         for (Viewer viewer : viewers) {
             if (viewer.isNew) {
-                viewer.send(message("news", SceneText.news(now.past(), viewer.mayRead)));
+                viewer.send(message("news", SnapshotJson.news(now.past(), viewer.mayRead)));
             } else if (!fresh.isEmpty()) {
-                viewer.send(news.computeIfAbsent(viewer.mayRead, may -> message("news", SceneText.news(fresh, may))));
+                viewer.send(
+                        news.computeIfAbsent(viewer.mayRead, may -> message("news", SnapshotJson.news(fresh, may))));
             }
             viewer.isNew = false;
             viewer.send(moments.computeIfAbsent(
-                    viewer.mayRead, may -> message("moment", SceneText.moment(now, System.currentTimeMillis(), may))));
+                    viewer.mayRead,
+                    may -> message("moment", SnapshotJson.moment(now, System.currentTimeMillis(), may))));
         }
     }
 

@@ -60,7 +60,7 @@ public final class ReadOptions {
 
     /** Ids of the nodes that the word means, as in {@code n1,n5}. */
     public static List<Integer> nodes(Shell shell, String word) {
-        Places places = new Places(shell);
+        NodeResolver places = new NodeResolver(shell);
         return new NodeSelector(places, new SplittableRandom())
                 .select(List.of(word)).stream().map(places::id).toList();
     }

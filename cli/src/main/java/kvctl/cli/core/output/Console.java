@@ -361,12 +361,12 @@ public final class Console {
     }
 
     /** Text for standard output in a colour, or as it is if colours are off. */
-    public String paint(Ink ink, String text) {
+    public String paint(Color ink, String text) {
         return colorsOut() ? ink.on(text) : text;
     }
 
     /** Text for standard error in a colour, or as it is if colours are off. */
-    public String paintErr(Ink ink, String text) {
+    public String paintErr(Color ink, String text) {
         return colorsErr() ? ink.on(text) : text;
     }
 }

@@ -1,6 +1,6 @@
 package kvctl.cli.core.output;
 
-import kvctl.cli.core.syntax.Unseen;
+import kvctl.cli.core.syntax.InvisibleCharacters;
 import kvctl.cli.core.syntax.Words;
 import kvctl.protocol.Limits;
 import kvctl.text.Bytes;
@@ -39,7 +39,7 @@ public final class Keys {
      */
     public static String oddity(byte[] key) {
         String text = Bytes.text(key);
-        String unseen = Unseen.in(text);
+        String unseen = InvisibleCharacters.in(text);
         if (unseen != null) {
             return unseen;
         }

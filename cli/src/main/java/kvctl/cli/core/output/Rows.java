@@ -76,7 +76,7 @@ public final class Rows implements AutoCloseable {
     }
 
     /** As above; inks colour the cells of a table, null or absent for none. */
-    public void row(List<Ink> inks, Object... cells) {
+    public void row(List<Color> inks, Object... cells) {
         begin();
         switch (format) {
             case TABLE -> table.row(inks, cells);

@@ -32,7 +32,7 @@ final class Table {
      * @param largeValues for each column, a value that is escaped only while it is printed, or null. Its cell is empty, so it does not
      *     widen the column.
      */
-    private record Row(List<Ink> inks, String[] cells, byte[][] largeValues) {}
+    private record Row(List<Color> inks, String[] cells, byte[][] largeValues) {}
 
     /** @param vertical one line per cell, as {@code \x} switches on */
     Table(Console console, List<Column> columns, boolean vertical) {
@@ -41,7 +41,7 @@ final class Table {
         this.vertical = vertical;
     }
 
-    void row(List<Ink> rowInks, Object... cells) {
+    void row(List<Color> rowInks, Object... cells) {
         String[] row = new String[columns.size()];
         byte[][] largeValues = new byte[row.length][];
         for (int i = 0; i < row.length; i++) {
@@ -128,11 +128,11 @@ final class Table {
                 .max()
                 .orElse(0);
         for (int i = 0; i < rows.size(); i++) {
-            out.append(console.paint(Ink.DIM, "-- " + (written + i + 1) + " --"))
+            out.append(console.paint(Color.DIM, "-- " + (written + i + 1) + " --"))
                     .append('\n');
             for (int c = 0; c < columns.size(); c++) {
                 String heading = columns.get(c).heading().strip();
-                out.append(console.paint(Ink.BOLD, heading)).append(" ".repeat(width - TextWidth.of(heading) + GAP));
+                out.append(console.paint(Color.BOLD, heading)).append(" ".repeat(width - TextWidth.of(heading) + GAP));
                 Row row = rows.get(i);
                 if (row.largeValues[c] != null) {
                     appendLarge(row.largeValues[c]);
@@ -181,7 +181,7 @@ final class Table {
     }
 
     private void line(Row row) {
-        List<Ink> rowInks = row.inks;
+        List<Color> rowInks = row.inks;
         String[] cells = row.cells;
         StringBuilder line = new StringBuilder();
         int used = 0;
@@ -198,7 +198,7 @@ final class Table {
             }
             String cell = last ? cut(cells[i], console.width() - used) : cells[i];
             String pad = " ".repeat(Math.max(0, widths[i] - TextWidth.of(cell)));
-            Ink ink = rowInks == null ? Ink.BOLD : i < rowInks.size() ? rowInks.get(i) : null;
+            Color ink = rowInks == null ? Color.BOLD : i < rowInks.size() ? rowInks.get(i) : null;
             String painted = ink == null || cell.isEmpty() ? cell : console.paint(ink, cell);
             boolean right = columns.get(i).alignsRight();
             line.append(right ? pad + painted : painted + (last ? "" : pad)).append(last ? "" : " ".repeat(GAP));

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.syntax.Copied;
+import kvctl.cli.core.syntax.PastePrefix;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.text.UserException;
 
@@ -49,7 +49,7 @@ public final class CommandRun {
 
     /** Without the {@code kvctl} and the prompt in front of what was copied. */
     public static String[] own(String[] words) {
-        int before = Copied.before(words);
+        int before = PastePrefix.before(words);
         return before > 0 ? Arrays.copyOfRange(words, before, words.length) : words;
     }
 

@@ -10,7 +10,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import kvctl.cli.core.output.Keys;
-import kvctl.cli.core.syntax.Unseen;
+import kvctl.cli.core.syntax.InvisibleCharacters;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Reads;
@@ -20,10 +20,10 @@ import kvctl.client.Scan;
 import kvctl.client.Watch;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Home;
-import kvctl.cluster.local.StageDir;
+import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.Partitions;
 import kvctl.cluster.view.Poll;
-import kvctl.cluster.view.Walls;
 import kvctl.node.external.ProgramDiagnostic;
 import kvctl.protocol.Change;
 import kvctl.protocol.FaultStatus;
@@ -132,7 +132,7 @@ public final class Connection implements AutoCloseable {
 
     /** Only sends it; {@link #answer} waits. */
     public CompletableFuture<Result> send(Write write) {
-        if (write.id() != null && StageDir.isIn(target.dir())) {
+        if (write.id() != null && ProgramHostDir.isIn(target.dir())) {
             throw UserException.usage("A program does not remember writes, so --request-id doesn't apply.", null);
         }
         if (write.ttlMs() != 0) {
@@ -396,9 +396,9 @@ public final class Connection implements AutoCloseable {
 
     /** What the cluster's programs have done wrong lately, a line each. */
     private String remarks() {
-        return !StageDir.isIn(target.dir())
+        return !ProgramHostDir.isIn(target.dir())
                 ? ""
-                : StageDir.of(target.dir()).remarks(System.currentTimeMillis() - REMARKS_MS).stream()
+                : ProgramHostDir.of(target.dir()).remarks(System.currentTimeMillis() - REMARKS_MS).stream()
                         .map(ProgramDiagnostic::told)
                         .collect(Collectors.joining("\n"));
     }
@@ -417,7 +417,7 @@ public final class Connection implements AutoCloseable {
                     .filter(group -> own == null || group.equals(own))
                     .flatMap(group -> view.walls(group, isLate).stream())
                     .toList();
-            return walls.isEmpty() ? "" : Walls.inForce(walls);
+            return walls.isEmpty() ? "" : Partitions.inForce(walls);
         } catch (KvException | UserException | Shell.Cancelled e) {
             return ""; // A hint is not worth an error.
         } finally {
@@ -439,7 +439,7 @@ public final class Connection implements AutoCloseable {
             return;
         }
         String none = "No key begins with " + Keys.name(Bytes.of(prefix));
-        String unseen = Unseen.in(prefix);
+        String unseen = InvisibleCharacters.in(prefix);
         String plain = Keys.beforePattern(prefix);
         if (unseen != null) {
             shell.note(none + ": " + unseen);

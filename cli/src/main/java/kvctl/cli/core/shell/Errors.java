@@ -8,8 +8,8 @@ import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Instant;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.Json;
 import kvctl.cli.core.output.LargeText;
 import kvctl.client.KvException;
@@ -130,10 +130,10 @@ public final class Errors {
     private void print(UserException error) {
         Console console = shell.console();
         String where = shell.position() == null ? "" : shell.position() + ": ";
-        console.note(where + console.paintErr(Ink.RED, safe(error.getMessage())));
+        console.note(where + console.paintErr(Color.RED, safe(error.getMessage())));
         String hint = hint(error);
         if (hint != null) {
-            console.note(console.paintErr(Ink.DIM, "hint: ") + safe(hint).replace("\n", "\n      "));
+            console.note(console.paintErr(Color.DIM, "hint: ") + safe(hint).replace("\n", "\n      "));
         }
     }
 

@@ -2,8 +2,8 @@ package kvctl.cli.core.shell;
 
 import java.util.ArrayList;
 import java.util.List;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.syntax.CommandTable;
 
 /** What there is at a glance, on one screen of 80x24: the commands to begin with, and the names of all others by group. */
@@ -59,6 +59,6 @@ public final class Overview {
     }
 
     private static void entry(Console console, String left, int width, String right) {
-        console.line("  " + console.paint(Ink.BOLD, left) + " ".repeat(width - left.length()) + right);
+        console.line("  " + console.paint(Color.BOLD, left) + " ".repeat(width - left.length()) + right);
     }
 }

@@ -6,17 +6,17 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.LargeText;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.syntax.Words;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 import kvctl.cluster.Cluster;
-import kvctl.cluster.local.StageDir;
+import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Time;
 import kvctl.text.Bytes;
@@ -159,14 +159,14 @@ public final class Shell implements AutoCloseable {
     /** A line beside the result, for humans; {@code --quiet} drops it. */
     public void note(String text) {
         if (!settings.quiet()) {
-            console.note(console.paintErr(Ink.DIM, text));
+            console.note(console.paintErr(Color.DIM, text));
         }
     }
 
     /** Shows a command before it runs. */
     public void echo(String command) {
         console.note(console.paintErr(
-                Ink.DIM,
+                Color.DIM,
                 "> " + Bytes.shown(Bytes.of(LargeText.abbreviate(command).strip()), true)));
     }
 
@@ -200,7 +200,7 @@ public final class Shell implements AutoCloseable {
     /** The commands go to a cluster of this machine that runs somebody's own program. */
     public boolean isOfPrograms() {
         try {
-            return StageDir.isIn(Target.find(console().env(), settings()).dir());
+            return ProgramHostDir.isIn(Target.find(console().env(), settings()).dir());
         } catch (UserException e) {
             return false; // Who needs the cluster says that there is none.
         }

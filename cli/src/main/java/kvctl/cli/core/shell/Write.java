@@ -3,12 +3,12 @@ package kvctl.cli.core.shell;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.Keys;
 import kvctl.cli.core.output.Rows;
-import kvctl.cli.core.syntax.Unseen;
+import kvctl.cli.core.syntax.InvisibleCharacters;
 import kvctl.client.RequestId;
 import kvctl.client.Result;
 import kvctl.protocol.Ack;
@@ -49,7 +49,7 @@ public record Write(Op op, byte[] key, long version, byte[] value, RequestId id,
         byte[] value = op == Op.DELETE ? null : Bytes.of(words[2]);
         boolean isOdd = words[1].startsWith("-")
                 || Limits.keyProblem(key) != null
-                || Unseen.in(words[1]) != null
+                || InvisibleCharacters.in(words[1]) != null
                 || op == Op.DELETE && Keys.oddity(key) != null
                 || value != null && (words[2].startsWith("-") || words[2].endsWith("\r"))
                 || value != null && Limits.valueProblem(value.length) != null;
@@ -108,7 +108,7 @@ public record Write(Op op, byte[] key, long version, byte[] value, RequestId id,
     /** A write has nothing to say that a script needs, so where no format was asked for it speaks only on a terminal. */
     public static void ok(Shell shell, String what) {
         if (shell.console().outIsTty() && !shell.settings().quiet()) {
-            shell.console().line((shell.console().paint(Ink.GREEN, "ok") + "  " + what).stripTrailing());
+            shell.console().line((shell.console().paint(Color.GREEN, "ok") + "  " + what).stripTrailing());
         }
     }
 

@@ -121,7 +121,7 @@ public final class CommandTable {
             disk          breaks   command.fault.DiskCommand*                page
             clock         breaks   command.fault.ClockCommand*               page
             campaign      changes  command.shard.Campaign*                   page   : elect election timeout
-            client        writes   command.data.ClientPlace
+            client        writes   command.data.ClientCommand
             faults        reads    command.fault.FaultsCommand
             heal          changes  command.fault.HealCommand                 page
             mend          changes  command.node.MendCommand                  page   : fix recover reset undo

@@ -249,7 +249,7 @@ public final class Tokenizer {
 
     private boolean refusesInvisible() {
         char c = source.charAt(at);
-        boolean isInvisible = Unseen.isInvisible(c);
+        boolean isInvisible = InvisibleCharacters.isInvisible(c);
         if (isInvisible) {
             bad("an invisible " + Confusables.named(c) + " is here: delete it, or write the word in quotes", at);
         }

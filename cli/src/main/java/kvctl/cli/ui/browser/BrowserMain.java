@@ -2,7 +2,7 @@ package kvctl.cli.ui.browser;
 
 import java.util.ArrayList;
 import java.util.List;
-import kvctl.cli.core.monitor.SceneText;
+import kvctl.cli.core.monitor.SnapshotJson;
 import kvctl.cli.core.output.Json;
 import kvctl.cli.ui.lesson.Lesson;
 import kvctl.cli.ui.lesson.LessonCluster.Ran;
@@ -51,7 +51,7 @@ public final class BrowserMain {
                 VirtualLessons.among(Lesson.of(lessonsText)),
                 () -> new VirtualLessons(playback, () -> Poll.sleep(LOOK_MS)),
                 (kind, json) -> page.hear(kind, json));
-        page.hear("map", SceneText.map("simulated", playback.group().map()));
+        page.hear("map", SnapshotJson.map("simulated", playback.group().map()));
         show();
     }
 
@@ -64,11 +64,11 @@ public final class BrowserMain {
 
     private static void show() {
         VirtualGroup group = playback.group();
-        String news = SceneText.news(group.takeNews());
+        String news = SnapshotJson.news(group.takeNews());
         if (!news.equals("[]")) {
             page.hear("news", news);
         }
-        page.hear("moment", SceneText.moment(group.look(), group.nowMs(), text -> true));
+        page.hear("moment", SnapshotJson.moment(group.look(), group.nowMs(), text -> true));
     }
 
     /** Repeats the run up to that tick, and goes on from there. */

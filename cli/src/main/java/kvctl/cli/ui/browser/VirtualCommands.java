@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
-import kvctl.cli.core.monitor.Moment;
+import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.ui.browser.VirtualClient.Pending;
 import kvctl.cli.ui.lesson.LessonCluster.Ran;
@@ -174,7 +174,7 @@ final class VirtualCommands {
 
     /** See {@link kvctl.cli.ui.lesson.LessonCluster#unhealthy}. */
     String unhealthy() {
-        Moment now = group.look();
+        ClusterSnapshot now = group.look();
         boolean isWhole = now.quorum(now.map().group(GROUP)).together() == all.size() && now.leader(GROUP) != 0;
         return isWhole ? null : "not all nodes follow a leader";
     }

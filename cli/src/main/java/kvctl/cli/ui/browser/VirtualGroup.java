@@ -5,8 +5,8 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.LiveCluster.Happened;
-import kvctl.cli.core.monitor.Moment;
 import kvctl.cluster.SlowMotion;
 import kvctl.node.core.ReplicaDiagnostics;
 import kvctl.node.loop.NodeEventLog;
@@ -68,7 +68,7 @@ final class VirtualGroup {
             }
         }
 
-        Moment.Seen seen() {
+        ClusterSnapshot.Seen seen() {
             if (node.runs()) {
                 RaftStatus now = node.status(GROUP);
                 long writes = node.machine(GROUP).state().commands();
@@ -79,7 +79,7 @@ final class VirtualGroup {
                         .map(entry -> new EntryText(GROUP, entry.index(), entry.term(), VirtualClient.text(entry)))
                         .toList();
             }
-            return new Moment.Seen(state, sight, faults(), List.of(), entries);
+            return new ClusterSnapshot.Seen(state, sight, faults(), List.of(), entries);
         }
     }
 
@@ -137,10 +137,10 @@ final class VirtualGroup {
 
     // --- what is seen ---
 
-    Moment look() {
-        Map<Integer, Moment.Seen> seen = new HashMap<>();
+    ClusterSnapshot look() {
+        Map<Integer, ClusterSnapshot.Seen> seen = new HashMap<>();
         nodes.forEach((id, node) -> seen.put(id, node.seen()));
-        return new Moment("simulated", map, seen, List.of());
+        return new ClusterSnapshot("simulated", map, seen, List.of());
     }
 
     /** The events since the last call. */

@@ -2,7 +2,7 @@ package kvctl.cli.ui.browser;
 
 import java.util.List;
 import java.util.function.BooleanSupplier;
-import kvctl.cli.core.monitor.Moment;
+import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.ui.lesson.Lesson;
 import kvctl.cli.ui.lesson.LessonCluster;
 import kvctl.protocol.FaultStatus;
@@ -46,7 +46,7 @@ final class VirtualLessons implements LessonCluster {
     }
 
     @Override
-    public Moment look() {
+    public ClusterSnapshot look() {
         return playback.group().look();
     }
 

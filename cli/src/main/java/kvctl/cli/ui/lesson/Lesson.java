@@ -11,7 +11,7 @@ import kvctl.cli.core.syntax.Words;
 import kvctl.text.UserException;
 
 /**
- * The steps of a lesson, in order. Words in braces are names that the cluster gives, see {@link Cast}.
+ * The steps of a lesson, in order. Words in braces are names that the cluster gives, see {@link LessonVariables}.
  *
  * @param end commands that undo it, whatever came of it
  */

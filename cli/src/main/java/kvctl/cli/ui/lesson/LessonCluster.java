@@ -2,7 +2,7 @@ package kvctl.cli.ui.lesson;
 
 import java.util.List;
 import java.util.function.BooleanSupplier;
-import kvctl.cli.core.monitor.Moment;
+import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
@@ -36,7 +36,7 @@ public interface LessonCluster extends AutoCloseable {
     ShardMap map();
 
     /** The replicas and their last entries, without faults. */
-    Moment look();
+    ClusterSnapshot look();
 
     List<FaultStatus> faults();
 

@@ -8,7 +8,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Runner;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.Stop;
+import kvctl.cli.core.shell.StopSignal;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -71,9 +71,9 @@ public final class LessonCommand implements Callable<Integer> {
         }
         Lesson lesson = Lesson.named(lessons, name);
         Runner own = commands.on(shell); // A check that runs in this shell already is none of the lesson's.
-        try (Stop stop = new Stop(shell)) {
-            Audience audience = new TerminalAudience(shell, auto, stop::isAsked);
-            String score = new Classroom(new ShellCluster(shell, own), lesson, audience, stop::isAsked).give();
+        try (StopSignal stop = new StopSignal(shell)) {
+            LessonView audience = new TerminalLessonView(shell, auto, stop::isAsked);
+            String score = new LessonRunner(new ShellCluster(shell, own), lesson, audience, stop::isAsked).give();
             int code = stop.code();
             if (code == 0 && score != null) {
                 shell.console().line("\n" + score);

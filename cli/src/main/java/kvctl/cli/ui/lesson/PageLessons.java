@@ -13,7 +13,7 @@ public final class PageLessons {
     private final BiConsumer<String, String> page;
     private volatile Running running;
 
-    private record Running(PageAudience audience, LessonCluster cluster, Thread thread) {}
+    private record Running(WebLessonView audience, LessonCluster cluster, Thread thread) {}
 
     /**
      * @param clusters opens the cluster for one lesson
@@ -31,7 +31,7 @@ public final class PageLessons {
         page.accept("lessons", all.close(']').toString());
     }
 
-    /** Obeys {@code begin NAME}, {@code end}, or {@code TURN WORD} as {@link PageAudience#reply} takes it; any thread. */
+    /** Obeys {@code begin NAME}, {@code end}, or {@code TURN WORD} as {@link WebLessonView#reply} takes it; any thread. */
     public String obey(String line) {
         String[] words = line.split(" ", 2);
         Running now = running;
@@ -52,7 +52,7 @@ public final class PageLessons {
 
     private synchronized void begin(Lesson lesson) {
         stop();
-        PageAudience audience = new PageAudience(lesson, slide -> page.accept("lesson", slide));
+        WebLessonView audience = new WebLessonView(lesson, slide -> page.accept("lesson", slide));
         LessonCluster cluster = clusters.get();
         Thread thread = new Thread(() -> give(lesson, audience, cluster), "kvctl-lesson");
         thread.setDaemon(true);
@@ -60,9 +60,9 @@ public final class PageLessons {
         thread.start();
     }
 
-    private static void give(Lesson lesson, PageAudience audience, LessonCluster cluster) {
+    private static void give(Lesson lesson, WebLessonView audience, LessonCluster cluster) {
         try (cluster) {
-            String score = new Classroom(cluster, lesson, audience, audience::isStopped).give();
+            String score = new LessonRunner(cluster, lesson, audience, audience::isStopped).give();
             if (!audience.isStopped()) {
                 audience.end("done", "The lesson is over" + (score == null ? "." : ": " + score));
             }

@@ -7,10 +7,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
+import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.EntryTexts;
-import kvctl.cli.core.monitor.Moment;
-import kvctl.cli.core.monitor.NodeLook;
-import kvctl.cli.core.options.Places;
+import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Position;
@@ -99,30 +99,31 @@ public final class ShellCluster implements LessonCluster {
     }
 
     @Override
-    public Moment look() {
+    public ClusterSnapshot look() {
         Connection connection = shell.connection();
         ShardMap map = connection.newestMap();
-        Map<Integer, Moment.Seen> seen = new HashMap<>();
-        NodeLook.all(connection, map, id -> map.isOfPrograms() ? 0 : Long.MAX_VALUE, ClusterView.NODE_MS)
+        Map<Integer, ClusterSnapshot.Seen> seen = new HashMap<>();
+        NodePollResult.all(connection, map, id -> map.isOfPrograms() ? 0 : Long.MAX_VALUE, ClusterView.NODE_MS)
                 .forEach((place, look) -> {
                     int id = place.nodeId();
                     seen.put(
                             id,
                             look.sight() == null
-                                    ? new Moment.Seen("down", null, List.of())
-                                    : new Moment.Seen(
+                                    ? new ClusterSnapshot.Seen("down", null, List.of())
+                                    : new ClusterSnapshot.Seen(
                                             "up",
                                             look.sight(),
                                             List.of(),
                                             List.of(),
-                                            connection.ask(client -> EntryTexts.ask(client, id, Claim.ENTRIES))));
+                                            connection.ask(
+                                                    client -> EntryTexts.ask(client, id, LessonAssertion.ENTRIES))));
                 });
-        return new Moment(connection.target().name(), map, seen, List.of());
+        return new ClusterSnapshot(connection.target().name(), map, seen, List.of());
     }
 
     @Override
     public List<FaultStatus> faults() {
-        return map() == null ? List.of() : new Places(shell).faults().inForce();
+        return map() == null ? List.of() : new NodeResolver(shell).faults().inForce();
     }
 
     @Override
@@ -153,7 +154,7 @@ public final class ShellCluster implements LessonCluster {
     @Override
     public void requireRelease(List<Integer> nodeIds) {
         try {
-            NodeLook.ofEach(
+            NodePollResult.ofEach(
                     shell.connection(), nodeIds, (client, id) -> Replicas.entryTexts(client, id, 1, PATIENCE_MS));
         } catch (KvException e) {
             throw e.code() == KvException.Code.CONFLICT

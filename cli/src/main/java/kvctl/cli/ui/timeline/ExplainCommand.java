@@ -6,7 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import kvctl.cli.core.monitor.NodeLook;
+import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Keys;
 import kvctl.cli.core.output.Rows;
@@ -133,7 +133,7 @@ public final class ExplainCommand {
             throw unfinished(e, wayId, map, group);
         }
         Way way = way(result.nodeId(), wayId, followers);
-        show(key, map, result, way, WayDrawing.spans(way, result.nodeId(), (endNs.get() - startNs) / 1_000));
+        show(key, map, result, way, TraceRenderer.spans(way, result.nodeId(), (endNs.get() - startNs) / 1_000));
         if (value == null && !result.done()) {
             throw connection.notFound(key, result);
         }
@@ -153,10 +153,10 @@ public final class ExplainCommand {
      */
     private int tellers(ShardMap map, ShardMap.Group group) {
         List<Integer> ids = group.nodeIds();
-        List<KvException> problems = NodeLook.ofEach(
+        List<KvException> problems = NodePollResult.ofEach(
                 shell.connection(),
                 ids,
-                (client, id) -> Ways.of(client, id, 0, NodeLook.QUICK_MS)
+                (client, id) -> Ways.of(client, id, 0, NodePollResult.QUICK_MS)
                         .handle((way, error) -> error == null ? null : KvClient.failure(error)));
         int tellers = 0;
         for (int i = 0; i < ids.size(); i++) {
@@ -166,7 +166,7 @@ public final class ExplainCommand {
             if (problem != null
                     && problem.code() != KvException.Code.TIMED_OUT
                     && shell.connection()
-                            .ask(client -> NodeLook.askOlder(client, id, NodeLook.QUICK_MS))
+                            .ask(client -> NodePollResult.askOlder(client, id, NodePollResult.QUICK_MS))
                             .older()) {
                 String message = map.nodeName(id) + " runs an older release, which can't explain a request.";
                 throw new UserException(ExitCode.CONFLICT, message, "without the explanation: kvctl " + verb);
@@ -179,10 +179,10 @@ public final class ExplainCommand {
         return shell.poll(
                 COPIES_MS,
                 LOOK_MS,
-                () -> NodeLook.ofEach(
+                () -> NodePollResult.ofEach(
                                 shell.connection(),
                                 List.of(nodeId),
-                                (client, id) -> Ways.of(client, id, wayId, NodeLook.QUICK_MS)
+                                (client, id) -> Ways.of(client, id, wayId, NodePollResult.QUICK_MS)
                                         .exceptionally(gone -> Way.UNKNOWN))
                         .get(0),
                 way -> way.index() == 0
@@ -192,7 +192,7 @@ public final class ExplainCommand {
                                 >= followers);
     }
 
-    private void show(byte[] key, ShardMap map, Result result, Way way, List<WayDrawing.Span> spans) {
+    private void show(byte[] key, ShardMap map, Result result, Way way, List<TraceRenderer.Span> spans) {
         String group = shell.connection().groupName(result.groupId());
         if (shell.writesTable()) {
             String end = way.index() != 0
@@ -201,7 +201,7 @@ public final class ExplainCommand {
             String leader = (result.relaxed() == null ? "leader " : "") + result.node();
             draw(key, List.of("shard " + result.shardId(), group, leader, end), map, spans);
             if (result.attempts() > 1) {
-                shell.note("The request was sent " + result.attempts() + " times; '" + WayDrawing.TRAVEL
+                shell.note("The request was sent " + result.attempts() + " times; '" + TraceRenderer.TRAVEL
                         + "' has the time of all attempts.");
             }
             Consistency.tell(shell, result);
@@ -217,7 +217,7 @@ public final class ExplainCommand {
                 Column.text("node"),
                 Column.ms("took_ms", "TOOK"),
                 Column.ms("later_ms", "LATER"))) {
-            for (WayDrawing.Span span : spans) {
+            for (TraceRenderer.Span span : spans) {
                 rows.row(
                         result.shardId(),
                         group,
@@ -234,9 +234,9 @@ public final class ExplainCommand {
         }
     }
 
-    private void draw(byte[] key, List<String> places, ShardMap map, List<WayDrawing.Span> spans) {
+    private void draw(byte[] key, List<String> places, ShardMap map, List<TraceRenderer.Span> spans) {
         shell.console().line(Keys.name(key) + " -> " + String.join(" -> ", places));
-        new WayDrawing(shell.console(), map)
+        new TraceRenderer(shell.console(), map)
                 .draw(spans, valueWord != null)
                 .forEach(line -> shell.console().line(line));
         shell.console().flush();
@@ -244,7 +244,7 @@ public final class ExplainCommand {
 
     /** The error, with where the entry stands if a node has made one. */
     private RuntimeException unfinished(KvException error, long wayId, ShardMap map, ShardMap.Group group) {
-        List<Way> ways = NodeLook.ofEach(
+        List<Way> ways = NodePollResult.ofEach(
                 shell.connection(),
                 group.nodeIds(),
                 (client, id) -> Ways.of(client, id, wayId, LATE_MS).exceptionally(gone -> Way.UNKNOWN));
@@ -259,11 +259,11 @@ public final class ExplainCommand {
         if (shell.writesTable()) {
             int nodeId = group.nodeIds().get(newest);
             String entry = "entry " + way.index() + " of term " + way.term();
-            List<WayDrawing.Span> spans = WayDrawing.spans(way, nodeId, -1);
+            List<TraceRenderer.Span> spans = TraceRenderer.spans(way, nodeId, -1);
             draw(Keys.of(keyWord), List.of(group.name(), map.nodeName(nodeId), entry), map, spans);
         }
-        String stands =
-                OpenEntry.text(group, way, NodeLook.all(shell.connection(), map, id -> Long.MAX_VALUE, LATE_MS));
+        String stands = PendingEntryLocator.text(
+                group, way, NodePollResult.all(shell.connection(), map, id -> Long.MAX_VALUE, LATE_MS));
         String hint = error.hint()
                 .map(text -> text.replaceFirst("^repeat with", "repeat by '" + verb + "' with"))
                 .orElse(null);

@@ -9,9 +9,9 @@ import java.util.concurrent.Callable;
 import java.util.random.RandomGenerator;
 import kvctl.cli.core.monitor.EntryTexts;
 import kvctl.cli.core.monitor.GroupLogs;
-import kvctl.cli.core.monitor.NodeLook;
+import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.options.NodeSelector;
-import kvctl.cli.core.options.Places;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
@@ -85,7 +85,7 @@ public final class LogCommand implements Callable<Integer> {
         if (count != null && (count < 1 || count > MOST)) {
             throw UserException.usage("-n must be a number from 1 to " + MOST + ", not " + count + ".", null);
         }
-        Places places = new Places(shell);
+        NodeResolver places = new NodeResolver(shell);
         ShardMap map = shell.connection().freshMap();
         List<ShardMap.Group> groups = NodeSelector.groups(map, name);
         List<String> wanted = node == null
@@ -106,7 +106,7 @@ public final class LogCommand implements Callable<Integer> {
     private void draw(ShardMap map, List<ShardMap.Group> groups, List<String> wanted) {
         int drawn = 0;
         do {
-            Map<ShardMap.Node, NodeLook> looks = look(map);
+            Map<ShardMap.Node, NodePollResult> looks = look(map);
             EntryTexts texts = texts(map);
             StringBuilder text = new StringBuilder(drawn == 0 ? "" : "\u001b[" + drawn + "A\u001b[J");
             drawn = 0;
@@ -123,19 +123,19 @@ public final class LogCommand implements Callable<Integer> {
         } while (follow);
     }
 
-    private Map<ShardMap.Node, NodeLook> look(ShardMap map) {
-        return NodeLook.all(shell.connection(), map, id -> Long.MAX_VALUE, ClusterView.NODE_MS);
+    private Map<ShardMap.Node, NodePollResult> look(ShardMap map) {
+        return NodePollResult.all(shell.connection(), map, id -> Long.MAX_VALUE, ClusterView.NODE_MS);
     }
 
     private EntryTexts texts(ShardMap map) {
         int last = Math.min(count == null ? FEW : count, Limits.ENTRY_TEXTS_MAX);
         List<Integer> ids = map.nodes().stream().map(ShardMap.Node::nodeId).toList();
         return new EntryTexts(
-                NodeLook.ofEach(shell.connection(), ids, (client, id) -> EntryTexts.ask(client, id, last)));
+                NodePollResult.ofEach(shell.connection(), ids, (client, id) -> EntryTexts.ask(client, id, last)));
     }
 
     /** The group's logs; nodes that do not answer are not in it. */
-    static GroupLogs logs(ShardMap.Group group, Map<ShardMap.Node, NodeLook> looks) {
+    static GroupLogs logs(ShardMap.Group group, Map<ShardMap.Node, NodePollResult> looks) {
         List<NodeSight.Replica> replicas = looks.values().stream()
                 .map(look -> look.replica(group.groupId()))
                 .filter(Objects::nonNull)
@@ -144,7 +144,10 @@ public final class LogCommand implements Callable<Integer> {
     }
 
     private void write(
-            List<ShardMap.Group> groups, Map<ShardMap.Node, NodeLook> looks, EntryTexts texts, List<String> wanted) {
+            List<ShardMap.Group> groups,
+            Map<ShardMap.Node, NodePollResult> looks,
+            EntryTexts texts,
+            List<String> wanted) {
         List<Column> columns = new ArrayList<>(List.of(
                 Column.text("group"),
                 Column.text("node"),
@@ -168,7 +171,8 @@ public final class LogCommand implements Callable<Integer> {
     }
 
     /** A row for each entry; one without an entry for a node that tells of none. */
-    private void write(Rows rows, ShardMap.Group group, String place, NodeLook look, GroupLogs logs, EntryTexts texts) {
+    private void write(
+            Rows rows, ShardMap.Group group, String place, NodePollResult look, GroupLogs logs, EntryTexts texts) {
         NodeSight.Replica replica = look.replica(group.groupId());
         List<Object[]> cells = new ArrayList<>();
         if (replica != null && !look.older()) {

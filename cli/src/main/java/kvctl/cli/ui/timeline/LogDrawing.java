@@ -8,9 +8,9 @@ import java.util.Objects;
 import java.util.TreeMap;
 import kvctl.cli.core.monitor.EntryTexts;
 import kvctl.cli.core.monitor.GroupLogs;
-import kvctl.cli.core.monitor.NodeLook;
+import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.protocol.NodeSight.Replica;
 import kvctl.protocol.QuorumHealth;
@@ -41,12 +41,12 @@ final class LogDrawing {
     }
 
     /** The lines of the drawing. @param wanted names of the nodes that are drawn */
-    List<String> draw(Map<ShardMap.Node, NodeLook> looks, List<String> wanted) {
+    List<String> draw(Map<ShardMap.Node, NodePollResult> looks, List<String> wanted) {
         List<String> lines = new ArrayList<>();
         GroupLogs logs = LogCommand.logs(group, looks);
         long last = 0;
         int names = 0;
-        for (Map.Entry<ShardMap.Node, NodeLook> each : looks.entrySet()) {
+        for (Map.Entry<ShardMap.Node, NodePollResult> each : looks.entrySet()) {
             Replica replica = each.getValue().replica(group.groupId());
             if (replica != null && isDrawn(each.getKey(), wanted) && !tellsNoEntries(replica)) {
                 last = Math.max(last, replica.lastIndex());
@@ -60,18 +60,18 @@ final class LogDrawing {
 
         if (isUntold(looks)) {
             return List.of(
-                    console.paint(Ink.BOLD, group.name()) + ": the program tells no roles and no logs",
-                    console.paint(Ink.DIM, "kvctl timeline --messages shows what its nodes send"));
+                    console.paint(Color.BOLD, group.name()) + ": the program tells no roles and no logs",
+                    console.paint(Color.DIM, "kvctl timeline --messages shows what its nodes send"));
         }
-        lines.add(console.paint(Ink.BOLD, group.name()) + ": " + headline(logs));
+        lines.add(console.paint(Color.BOLD, group.name()) + ": " + headline(logs));
         StringBuilder head = new StringBuilder(" ".repeat(names));
         for (long index = first; index <= last; index++) {
             head.append(right(Long.toString(index), width));
         }
         if (last > 0) {
-            lines.add(console.paint(Ink.DIM, head.toString()));
+            lines.add(console.paint(Color.DIM, head.toString()));
         }
-        for (Map.Entry<ShardMap.Node, NodeLook> each : looks.entrySet()) {
+        for (Map.Entry<ShardMap.Node, NodePollResult> each : looks.entrySet()) {
             if (isDrawn(each.getKey(), wanted)) {
                 String name = each.getKey().name();
                 String row = row(each.getValue(), logs, first, last, width);
@@ -81,16 +81,17 @@ final class LogDrawing {
         lines.addAll(contents(looks, wanted, first, last));
         List<String> meanings = new ArrayList<>(List.of("each entry is shown by its term"));
         meanings.addAll(legend.values());
-        lines.add(console.paint(Ink.DIM, String.join("; ", meanings)));
+        lines.add(console.paint(Color.DIM, String.join("; ", meanings)));
         return lines;
     }
 
     /** The last entries that are drawn, each once: in a cell there is no room for what it holds. */
-    private List<String> contents(Map<ShardMap.Node, NodeLook> looks, List<String> wanted, long first, long last) {
+    private List<String> contents(
+            Map<ShardMap.Node, NodePollResult> looks, List<String> wanted, long first, long last) {
         List<String> lines = new ArrayList<>();
         for (long index = Math.max(first, last - CONTENTS + 1); index <= last; index++) {
             Map<Long, String> byTerm = new TreeMap<>();
-            for (Map.Entry<ShardMap.Node, NodeLook> each : looks.entrySet()) {
+            for (Map.Entry<ShardMap.Node, NodePollResult> each : looks.entrySet()) {
                 Replica replica = each.getValue().replica(group.groupId());
                 String text = replica == null || !isDrawn(each.getKey(), wanted) ? null : texts.of(replica, index);
                 if (text != null) {
@@ -105,7 +106,7 @@ final class LogDrawing {
         return lines;
     }
 
-    private boolean isUntold(Map<ShardMap.Node, NodeLook> looks) {
+    private boolean isUntold(Map<ShardMap.Node, NodePollResult> looks) {
         return QuorumHealth.areUntold(looks.values().stream()
                 .map(look -> look.replica(group.groupId()))
                 .filter(Objects::nonNull)
@@ -133,11 +134,11 @@ final class LogDrawing {
         return leader + " leads in term " + logs.leader().term() + ", " + committed;
     }
 
-    private String row(NodeLook look, GroupLogs logs, long first, long last, int width) {
+    private String row(NodePollResult look, GroupLogs logs, long first, long last, int width) {
         Replica replica = look.replica(group.groupId());
         if (replica == null) {
             String why = look.sight() != null ? "has no replica yet" : look.isSilent() ? "does not respond" : "is down";
-            return "  " + console.paint(Ink.RED, why);
+            return "  " + console.paint(Color.RED, why);
         }
         if (look.older()) {
             return "  " + replica.role() + ", ends at entry " + replica.lastIndex() + " (an older release: no details)";
@@ -155,18 +156,18 @@ final class LogDrawing {
         StringBuilder row = new StringBuilder(" "); // So that terms end where the indexes do, and marks stand behind.
         for (long index = first; index <= last; index++) {
             String cell = "";
-            Ink ink = Ink.PLAIN;
+            Color ink = Color.PLAIN;
             if (index < replica.firstIndex()) {
                 cell = mark("", "=", "= in the snapshot");
-                ink = Ink.DIM;
+                ink = Color.DIM;
             } else if (index <= replica.lastIndex()) {
                 String term = Long.toString(replica.termAt(index));
                 if (lostFrom != 0 && index >= lostFrom) {
                     cell = mark(term, "x", "x will be overwritten");
-                    ink = Ink.RED;
+                    ink = Color.RED;
                 } else if (index > committed) {
                     cell = mark(term, "?", "? not committed");
-                    ink = Ink.YELLOW;
+                    ink = Color.YELLOW;
                 } else {
                     cell = term + " ";
                 }

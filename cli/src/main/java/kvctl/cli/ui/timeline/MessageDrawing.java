@@ -5,8 +5,8 @@ import java.util.List;
 import kvctl.cli.core.monitor.MessageFilter;
 import kvctl.cli.core.monitor.MessageText;
 import kvctl.cli.core.monitor.StageHistory.Mark;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.LoggedMessage.Fate;
@@ -68,10 +68,10 @@ final class MessageDrawing {
         places.forEach(place -> bars.setCharAt(place, '|'));
         String arrow = arrow(message, to - from);
         int left = Math.min(from, to);
-        Ink ink = MessageText.isLost(message) ? Ink.RED : message.fate() == Fate.HELD ? Ink.YELLOW : Ink.PLAIN;
-        String picture = console.paint(Ink.DIM, bars.substring(0, left))
+        Color ink = MessageText.isLost(message) ? Color.RED : message.fate() == Fate.HELD ? Color.YELLOW : Color.PLAIN;
+        String picture = console.paint(Color.DIM, bars.substring(0, left))
                 + console.paint(ink, arrow)
-                + console.paint(Ink.DIM, bars.substring(left + arrow.length()));
+                + console.paint(Color.DIM, bars.substring(left + arrow.length()));
 
         int room = Math.max(TEXT_LEAST, columns - TIME_WIDTH - GAP.length() - bars.length() - 1);
         String type = TextWidth.cut(MessageText.shown(message.type()), room);
@@ -84,10 +84,10 @@ final class MessageDrawing {
 
         List<String> lines = new ArrayList<>();
         if (sinceHead++ >= HEAD_EVERY) {
-            lines.add(" ".repeat(TIME_WIDTH) + GAP + console.paint(Ink.BOLD, head.toString()));
+            lines.add(" ".repeat(TIME_WIDTH) + GAP + console.paint(Color.BOLD, head.toString()));
             sinceHead = 1;
         }
-        lines.add(time(message.loggedUs()) + GAP + picture + " " + console.paint(Ink.BOLD, type)
+        lines.add(time(message.loggedUs()) + GAP + picture + " " + console.paint(Color.BOLD, type)
                 + console.paint(ink, aside) + rest);
         return lines;
     }
@@ -107,7 +107,7 @@ final class MessageDrawing {
         int room = Math.max(TEXT_LEAST, columns - TIME_WIDTH - GAP.length() - sign.length());
         for (String part : TextWidth.wrapped(mark.text(), room)) {
             String time = lines.isEmpty() ? time(mark.atUs()) : " ".repeat(TIME_WIDTH);
-            lines.add(time + GAP + console.paint(mark.isWrong() ? Ink.RED : Ink.YELLOW, sign + part));
+            lines.add(time + GAP + console.paint(mark.isWrong() ? Color.RED : Color.YELLOW, sign + part));
         }
         sinceHead += lines.size();
         return lines;
@@ -116,7 +116,7 @@ final class MessageDrawing {
     private String time(long atUs) {
         if (atUs / 1000 != shownMs) {
             shownMs = atUs / 1000;
-            shownTime = console.paint(Ink.DIM, ProgramDiagnostic.timeOfDay(shownMs));
+            shownTime = console.paint(Color.DIM, ProgramDiagnostic.timeOfDay(shownMs));
         }
         return shownTime;
     }

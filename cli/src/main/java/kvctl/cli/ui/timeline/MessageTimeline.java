@@ -16,7 +16,7 @@ import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.StageDir;
+import kvctl.cluster.local.ProgramHostDir;
 import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.ProgramDiagnostic;
 import kvctl.text.UserException;
@@ -41,7 +41,7 @@ final class MessageTimeline {
     /** @param sinceMs how far back from now; null: as far as the log goes */
     MessageTimeline(Shell shell, MessageOptions options, Long sinceMs, boolean follows) {
         ClusterDir dir = Target.find(shell.console().env(), shell.settings()).dir();
-        if (!StageDir.isIn(dir)) {
+        if (!ProgramHostDir.isIn(dir)) {
             throw UserException.usage(
                     dir == null
                             ? "The message log is in the files of a cluster of programs: name the cluster, not its addresses."

@@ -9,8 +9,8 @@ import java.util.concurrent.Callable;
 import java.util.function.Consumer;
 import kvctl.cli.core.monitor.EventText;
 import kvctl.cli.core.monitor.LiveCluster.Happened;
-import kvctl.cli.core.monitor.NodeLook;
-import kvctl.cli.core.options.DurationWord;
+import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.cli.core.options.DurationConverter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
@@ -70,7 +70,7 @@ public final class TimelineCommand implements Callable<Integer> {
     @Option(
             names = "--since",
             paramLabel = "TIME",
-            converter = DurationWord.class,
+            converter = DurationConverter.class,
             description = "Show only the last TIME, such as 5m.")
     private Long sinceMs;
 
@@ -174,7 +174,7 @@ public final class TimelineCommand implements Callable<Integer> {
     /** What the nodes have not told yet, in the order in which it happened. */
     private List<Happened> news(ShardMap map, List<ShardMap.Group> groups) {
         List<Happened> news = new ArrayList<>();
-        NodeLook.all(shell.connection(), map, id -> known.getOrDefault(id, 0L), NodeLook.QUICK_MS)
+        NodePollResult.all(shell.connection(), map, id -> known.getOrDefault(id, 0L), NodePollResult.QUICK_MS)
                 .forEach((place, look) -> {
                     noteProblem(place, look);
                     List<NodeSight.Event> events =
@@ -212,7 +212,7 @@ public final class TimelineCommand implements Callable<Integer> {
     }
 
     /** Says once why a node tells nothing. */
-    private void noteProblem(ShardMap.Node place, NodeLook look) {
+    private void noteProblem(ShardMap.Node place, NodePollResult look) {
         String problem = look.older()
                 ? " runs an older release, which does not remember events."
                 : look.sight() != null

@@ -8,10 +8,10 @@ import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.cli.core.monitor.EventText;
+import kvctl.cli.core.monitor.FaultEventDeduplicator;
 import kvctl.cli.core.monitor.LiveCluster.Happened;
-import kvctl.cli.core.monitor.ToldFaults;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.protocol.NodeSight.Event;
 import kvctl.protocol.ShardMap;
@@ -35,7 +35,7 @@ final class TimelineDrawing {
     private final int width;
     private final boolean hasColumns;
 
-    private final ToldFaults faults = new ToldFaults();
+    private final FaultEventDeduplicator faults = new FaultEventDeduplicator();
 
     private LocalDate day = LocalDate.now();
     private boolean begun;
@@ -69,15 +69,15 @@ final class TimelineDrawing {
             if (!begun && hasColumns) {
                 StringBuilder head = new StringBuilder(" ".repeat(TIME_WIDTH));
                 names.forEach(name -> head.append(" ".repeat(GAP)).append(padded(name)));
-                lines.add(console.paint(Ink.BOLD, head.toString().stripTrailing()));
+                lines.add(console.paint(Color.BOLD, head.toString().stripTrailing()));
             }
             begun = true;
             ZonedDateTime at = Instant.ofEpochMilli(event.atMs()).atZone(ZoneId.systemDefault());
             if (!at.toLocalDate().equals(day)) {
                 day = at.toLocalDate();
-                lines.add(console.paint(Ink.DIM, day.toString()));
+                lines.add(console.paint(Color.DIM, day.toString()));
             }
-            lines.addAll(lines(each, console.paint(Ink.DIM, TIME.format(at))));
+            lines.addAll(lines(each, console.paint(Color.DIM, TIME.format(at))));
         }
         return lines;
     }
@@ -86,15 +86,17 @@ final class TimelineDrawing {
         Event event = each.event();
         String text = Bytes.shown(Bytes.of(EventText.of(map, event)), false);
         if (EventText.isOfFault(event) || EventText.isRemark(event)) { // Both name their nodes themselves.
-            Ink ink = EventText.isRemark(event) ? Ink.RED : Ink.YELLOW;
+            Color ink = EventText.isRemark(event) ? Color.RED : Color.YELLOW;
             return List.of(time + " ".repeat(GAP) + console.paint(ink, text));
         }
         if (groups.size() > 1 && !EventText.isOfNode(event)) {
             text = map.group(event.groupId()).name() + ": " + text;
         }
-        Ink ink = event.kind().equals("leads")
-                ? Ink.GREEN
-                : event.kind().equals("steps-down") ? Ink.RED : EventText.isOfNode(event) ? Ink.YELLOW : Ink.PLAIN;
+        Color ink = event.kind().equals("leads")
+                ? Color.GREEN
+                : event.kind().equals("steps-down")
+                        ? Color.RED
+                        : EventText.isOfNode(event) ? Color.YELLOW : Color.PLAIN;
         String name = map.nodeName(each.nodeId());
         int column = names.indexOf(name);
         if (!hasColumns || column < 0) {

@@ -4,8 +4,8 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.LiveCluster;
-import kvctl.cli.core.monitor.Moment;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.shell.Runner;
@@ -45,7 +45,7 @@ public final class TopCommand implements Callable<Integer> {
     private boolean isInterrupted;
     private int firstGroup;
 
-    private record Heard(Moment moment, long atNs) {}
+    private record Heard(ClusterSnapshot moment, long atNs) {}
 
     /** @param commands run what the keys ask for */
     public TopCommand(Shell shell, Runner commands) {
@@ -113,7 +113,7 @@ public final class TopCommand implements Callable<Integer> {
         WriteRates pace = new WriteRates();
         while (!shell.isCancelled()) {
             Heard last = heard;
-            Moment now = last.moment();
+            ClusterSnapshot now = last.moment();
             pace.note(now);
             List<ShardMap.Node> nodes = now.map().nodes();
             if (at(nodes) < 0) {
@@ -130,7 +130,7 @@ public final class TopCommand implements Callable<Integer> {
     }
 
     /** Breaks or mends the chosen node. */
-    private void change(String key, Keystrokes keys, Moment now) {
+    private void change(String key, Keystrokes keys, ClusterSnapshot now) {
         if (chosen == 0) {
             return;
         }
@@ -154,7 +154,7 @@ public final class TopCommand implements Callable<Integer> {
     }
 
     /** Does what the key asks for. False: to leave. */
-    private boolean press(String key, Keystrokes keys, Moment now) {
+    private boolean press(String key, Keystrokes keys, ClusterSnapshot now) {
         switch (key) {
             case "up" -> choose(now.map().nodes(), -1);
             case "down" -> choose(now.map().nodes(), 1);

@@ -8,13 +8,13 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
-import kvctl.cli.command.status.Spare;
+import kvctl.cli.command.status.FaultTolerance;
+import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.EventText;
+import kvctl.cli.core.monitor.FaultEventDeduplicator;
 import kvctl.cli.core.monitor.LiveCluster.Happened;
-import kvctl.cli.core.monitor.Moment;
-import kvctl.cli.core.monitor.ToldFaults;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.syntax.Words;
 import kvctl.cli.ui.top.Keystrokes.Deed;
@@ -55,7 +55,7 @@ public final class TopDrawing {
     public record Look(int nodeId, int firstGroup, List<Deed> deeds, boolean isLost) {}
 
     private final Console console;
-    private final Moment now;
+    private final ClusterSnapshot now;
     private final WriteRates pace;
     private final Look look;
     private final List<ShardMap.Group> groups;
@@ -63,11 +63,12 @@ public final class TopDrawing {
     private final int nameWidth;
     private boolean hidesGroups;
 
-    public static List<String> draw(Console console, Moment now, WriteRates pace, Look look, int columns, int rows) {
+    public static List<String> draw(
+            Console console, ClusterSnapshot now, WriteRates pace, Look look, int columns, int rows) {
         return new TopDrawing(console, now, pace, look, columns).lines(rows);
     }
 
-    private TopDrawing(Console console, Moment now, WriteRates pace, Look look, int columns) {
+    private TopDrawing(Console console, ClusterSnapshot now, WriteRates pace, Look look, int columns) {
         this.console = console;
         this.now = now;
         this.pace = pace;
@@ -136,7 +137,7 @@ public final class TopDrawing {
     private void addHidden(List<String> lines, int hidden, String what, String keys) {
         if (hidden > 0) {
             String more = hidden + " more " + what + (hidden == 1 ? "" : "s") + ": press " + keys;
-            lines.add(console.paint(Ink.DIM, TextWidth.cut("  " + more, columns)));
+            lines.add(console.paint(Color.DIM, TextWidth.cut("  " + more, columns)));
         }
     }
 
@@ -147,10 +148,10 @@ public final class TopDrawing {
                 ? "no node responds; waiting for one"
                 : up == all ? "all " + all + " nodes up" : up + " of " + all + " nodes up";
         String name = TextWidth.cut(now.cluster(), Math.max(NAME_MOST, columns - nodes.length() - GAP));
-        return console.paint(Ink.BOLD, name)
+        return console.paint(Color.BOLD, name)
                 + " ".repeat(GAP)
                 + console.paint(
-                        up == 0 ? Ink.RED : up < all ? Ink.YELLOW : Ink.PLAIN,
+                        up == 0 ? Color.RED : up < all ? Color.YELLOW : Color.PLAIN,
                         TextWidth.cut(nodes, columns - TextWidth.of(name) - GAP));
     }
 
@@ -164,8 +165,8 @@ public final class TopDrawing {
         String head = TextWidth.fit(group.name(), names) + " ".repeat(GAP);
         QuorumHealth quorum = now.quorum(group);
         if (quorum.isUntold() || now.map().isOfPrograms() && now.up() == 0) {
-            String reach = quorum.isUntold() ? Spare.untold(quorum) : "no program responds";
-            return console.paint(Ink.BOLD, head) + TextWidth.cut(reach, columns - TextWidth.of(head));
+            String reach = quorum.isUntold() ? FaultTolerance.untold(quorum) : "no program responds";
+            return console.paint(Color.BOLD, head) + TextWidth.cut(reach, columns - TextWidth.of(head));
         }
         int leader = now.leader(group.groupId());
         int spare = quorum.spare();
@@ -177,11 +178,11 @@ public final class TopDrawing {
                 : leader == 0
                         ? "writes wait for a leader"
                         : spare == 0 ? "can't lose another node" : "survives " + Words.count(spare, "more failure");
-        Ink ink = leader == 0 || spare < 0 ? Ink.RED : spare == 0 ? Ink.YELLOW : Ink.PLAIN;
+        Color ink = leader == 0 || spare < 0 ? Color.RED : spare == 0 ? Color.YELLOW : Color.PLAIN;
         String middle = TextWidth.fit(leads, Math.max("no leader".length(), nameWidth + " leads".length()));
         int rest = columns - TextWidth.of(head + middle + writes) - GAP;
-        return console.paint(Ink.BOLD, head)
-                + console.paint(leader == 0 ? Ink.RED : Ink.GREEN, middle)
+        return console.paint(Color.BOLD, head)
+                + console.paint(leader == 0 ? Color.RED : Color.GREEN, middle)
                 + writes
                 + " ".repeat(GAP)
                 + console.paint(ink, TextWidth.cut(fate, rest));
@@ -210,21 +211,23 @@ public final class TopDrawing {
         }
         hidesGroups |= count < groups.size();
         String more = count == groups.size() ? "" : " ".repeat(GAP) + "+" + (groups.size() - count);
-        lines.add(console.paint(Ink.DIM, TextWidth.cut((head + more).stripTrailing(), columns)));
+        lines.add(console.paint(Color.DIM, TextWidth.cut((head + more).stripTrailing(), columns)));
         for (ShardMap.Node node : nodes) {
             boolean isChosen = node.nodeId() == look.nodeId();
-            Moment.Seen seen = now.node(node.nodeId());
+            ClusterSnapshot.Seen seen = now.node(node.nodeId());
             String state = seen.state().equals("older") ? "up" : seen.state();
             String name = (isChosen ? "> " : "  ") + TextWidth.fit(node.name(), nameWidth) + " ".repeat(GAP);
-            StringBuilder line = new StringBuilder(console.paint(isChosen ? Ink.BOLD : Ink.PLAIN, name))
-                    .append(console.paint(seen.answers() ? Ink.PLAIN : Ink.RED, TextWidth.fit(state, STATE_WIDTH)));
+            StringBuilder line = new StringBuilder(console.paint(isChosen ? Color.BOLD : Color.PLAIN, name))
+                    .append(console.paint(seen.answers() ? Color.PLAIN : Color.RED, TextWidth.fit(state, STATE_WIDTH)));
             for (ShardMap.Group group : shown) {
                 String role = role(node.nodeId(), group);
-                Ink ink = role.startsWith("LEADER") ? Ink.GREEN : role.startsWith("follower") ? Ink.PLAIN : Ink.YELLOW;
+                Color ink = role.startsWith("LEADER")
+                        ? Color.GREEN
+                        : role.startsWith("follower") ? Color.PLAIN : Color.YELLOW;
                 line.append(" ".repeat(gap)).append(console.paint(ink, TextWidth.fit(role, cell)));
             }
             String broken = TextWidth.cut(faults(node.nodeId()), columns - left - count * (cell + gap) - GAP);
-            line.append(broken.isEmpty() ? "" : " ".repeat(GAP) + console.paint(Ink.YELLOW, broken));
+            line.append(broken.isEmpty() ? "" : " ".repeat(GAP) + console.paint(Color.YELLOW, broken));
             lines.add(line.toString());
         }
     }
@@ -287,7 +290,7 @@ public final class TopDrawing {
     // --- what happened, and what was done ---
 
     private List<String> events(int most) {
-        ToldFaults faults = new ToldFaults();
+        FaultEventDeduplicator faults = new FaultEventDeduplicator();
         List<Happened> all = new ArrayList<>(now.past());
         all.sort(EventText.IN_TIME);
         Set<Integer> gone = new HashSet<>();
@@ -315,14 +318,14 @@ public final class TopDrawing {
         String node = EventText.isOfFault(event) || isRemark ? "" : now.map().nodeName(each.nodeId()) + " ";
         ShardMap.Group group = EventText.isOfNode(event) ? null : now.map().group(event.groupId());
         String text = (group == null ? "" : group.name() + ": ") + node + EventText.of(now.map(), event);
-        Ink ink = event.kind().equals("leads")
-                ? Ink.GREEN
+        Color ink = event.kind().equals("leads")
+                ? Color.GREEN
                 : event.kind().equals("steps-down") || isRemark
-                        ? Ink.RED
-                        : EventText.isOfNode(event) ? Ink.YELLOW : Ink.PLAIN;
+                        ? Color.RED
+                        : EventText.isOfNode(event) ? Color.YELLOW : Color.PLAIN;
         String time = TIME.format(Instant.ofEpochMilli(event.atMs()).atZone(ZoneId.systemDefault()));
         String shown = Bytes.shown(Bytes.of(text), false);
-        return console.paint(Ink.DIM, time)
+        return console.paint(Color.DIM, time)
                 + " ".repeat(GAP)
                 + console.paint(ink, TextWidth.cut(shown, columns - time.length() - GAP));
     }
@@ -333,11 +336,11 @@ public final class TopDrawing {
         List<Deed> last = look.deeds();
         for (Deed deed : last.subList(Math.max(0, last.size() - DEED_LINES), last.size())) {
             String end = !deed.isDone() ? " ..." : deed.problem() == null ? "  done" : "  failed:";
-            lines.add(console.paint(Ink.CYAN, TextWidth.cut("$ " + deed.command() + end, columns)));
+            lines.add(console.paint(Color.CYAN, TextWidth.cut("$ " + deed.command() + end, columns)));
         }
         String problem = last.isEmpty() ? null : last.get(last.size() - 1).problem();
         if (problem != null) {
-            lines.add(console.paint(Ink.RED, TextWidth.cut("  " + Bytes.shown(Bytes.of(problem), false), columns)));
+            lines.add(console.paint(Color.RED, TextWidth.cut("  " + Bytes.shown(Bytes.of(problem), false), columns)));
         }
         return lines.subList(Math.max(0, lines.size() - DEED_LINES), lines.size());
     }
@@ -346,6 +349,6 @@ public final class TopDrawing {
         String pause = now.node(look.nodeId()).state().equals("paused") ? "resume" : "pause";
         String choose = hidesGroups ? "arrows choose" : "Up/Down choose";
         String keys = choose + "  p " + pause + "  k kill  s start  c cut off  h heal all  q quit";
-        return console.paint(Ink.DIM, TextWidth.cut(keys, columns));
+        return console.paint(Color.DIM, TextWidth.cut(keys, columns));
     }
 }

@@ -3,7 +3,7 @@ package kvctl.cli.ui.top;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
-import kvctl.cli.core.monitor.Moment;
+import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
 
@@ -18,7 +18,7 @@ public final class WriteRates {
 
     private record Count(int leader, long atMs, long writes, long committed) {}
 
-    void note(Moment now) {
+    void note(ClusterSnapshot now) {
         for (ShardMap.Group group : now.map().groups()) {
             ArrayDeque<Count> known = counts.computeIfAbsent(group.groupId(), id -> new ArrayDeque<>());
             int leader = now.leader(group.groupId());

@@ -21,7 +21,7 @@ import kvctl.cli.core.monitor.StageHistory;
 import kvctl.cli.core.monitor.StageHistory.Mark;
 import kvctl.cli.core.output.Json;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.StageDir;
+import kvctl.cluster.local.ProgramHostDir;
 import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.ProgramDiagnostic;
 import kvctl.text.UserException;
@@ -55,7 +55,7 @@ final class MessageWindow {
     synchronized String answer(String query) {
         try {
             ClusterDir now = dir.get();
-            if (!StageDir.isIn(now)) {
+            if (!ProgramHostDir.isIn(now)) {
                 return problem("Only a cluster of programs on this machine has a message log.");
             }
             return answer(new StageHistory(now), fields(query));

@@ -13,8 +13,8 @@ import kvctl.cli.core.shell.Target;
 import kvctl.cli.ui.lesson.Lesson;
 import kvctl.cli.ui.lesson.PageLessons;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Recorded;
-import kvctl.cluster.local.StageDir;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.TopologyException;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -41,7 +41,7 @@ final class Page implements AutoCloseable {
         cluster.viewers().tell("prefix", new Json().text(kvctl).toString());
         PageShell shell = new PageShell(commands, settings, env);
         lessons = new PageLessons(
-                StageDir.isIn(cluster.dir()) ? Lesson.ofPrograms() : Lesson.all(),
+                ProgramHostDir.isIn(cluster.dir()) ? Lesson.ofPrograms() : Lesson.all(),
                 shell::forLesson,
                 cluster.viewers()::tell);
         MessageWindow messages = new MessageWindow(cluster::dir);
@@ -66,7 +66,7 @@ final class Page implements AutoCloseable {
     private List<String> names() {
         ClusterDir dir = cluster.dir();
         try {
-            return dir == null ? List.of() : Recorded.read(dir).service().names();
+            return dir == null ? List.of() : StoredTopology.read(dir).service().names();
         } catch (TopologyException e) {
             return List.of(); // Whoever starts the nodes is told what is wrong with it.
         }

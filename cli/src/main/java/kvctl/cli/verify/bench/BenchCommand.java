@@ -11,9 +11,9 @@ import kvctl.cli.core.options.AckOption;
 import kvctl.cli.core.options.ReadOptions;
 import kvctl.cli.core.options.ResultFile;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.Stop;
-import kvctl.cli.verify.workload.Lookout;
-import kvctl.cli.verify.workload.Subject;
+import kvctl.cli.core.shell.StopSignal;
+import kvctl.cli.verify.workload.ClusterMonitor;
+import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.cli.verify.workload.Timeline;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
@@ -66,7 +66,7 @@ public final class BenchCommand implements Callable<Integer> {
     private static final long GRACE_MS = 5_000;
 
     private final Shell shell;
-    private final Supplier<Subject> subject;
+    private final Supplier<SystemUnderTest> subject;
 
     @Mixin
     private final BenchOptions options = new BenchOptions();
@@ -78,7 +78,7 @@ public final class BenchCommand implements Callable<Integer> {
     private final AckOption ack = new AckOption();
 
     /** @param subject opens the cluster to measure */
-    public BenchCommand(Shell shell, Supplier<Subject> subject) {
+    public BenchCommand(Shell shell, Supplier<SystemUnderTest> subject) {
         this.shell = shell;
         this.subject = subject;
     }
@@ -92,21 +92,21 @@ public final class BenchCommand implements Callable<Integer> {
 
     private int bench(Plan plan, Report report) throws InterruptedException {
         List<KvClient> open = new ArrayList<>();
-        try (Stop stop = new Stop(shell);
-                Subject cluster = subject.get()) {
+        try (StopSignal stop = new StopSignal(shell);
+                SystemUnderTest cluster = subject.get()) {
             KeySpace keys = KeySpace.of(plan.data(), cluster.map().shardGroups().length);
             for (int i = 0; i < plan.connections(); i++) {
                 open.add(cluster.connect().with(read.of(shell)).with(ack.of(shell)));
             }
             warmUp(plan, keys, open, stop);
-            Course course =
-                    options.report == null ? null : new Course(shell.time().nowNs());
-            try (Lookout lookout = course == null ? null : new Lookout(cluster)) {
+            TimeSeries course =
+                    options.report == null ? null : new TimeSeries(shell.time().nowNs());
+            try (ClusterMonitor lookout = course == null ? null : new ClusterMonitor(cluster)) {
                 Load load = Load.start(plan, keys, open, shell.time(), course);
                 // What is due in the last moment may have to wait, too.
                 long waitMs = plan.isOpen() && plan.durationMs() > 0 ? GRACE_MS : 0;
                 run(load, plan.durationMs() + waitMs, stop, true);
-                Figures figures = load.statistics().figures(shell.time().nowNs());
+                BenchResult figures = load.statistics().figures(shell.time().nowNs());
                 NodeStatus node = node(open.get(0), cluster.map());
                 report.write(plan, figures, cluster.map(), node);
                 boolean written = course == null
@@ -123,7 +123,7 @@ public final class BenchCommand implements Callable<Integer> {
         }
     }
 
-    private void warmUp(Plan plan, KeySpace keys, List<KvClient> open, Stop stop) throws InterruptedException {
+    private void warmUp(Plan plan, KeySpace keys, List<KvClient> open, StopSignal stop) throws InterruptedException {
         if (plan.workload().ycsb() != null) {
             if (shell.console().errIsTty()) {
                 shell.note("Storing " + plan.data().keys() + " keys first.");
@@ -147,7 +147,7 @@ public final class BenchCommand implements Callable<Integer> {
     }
 
     /** @return false if it could not be written */
-    private boolean writePage(List<String> settings, Figures figures, Course course, Timeline timeline) {
+    private boolean writePage(List<String> settings, BenchResult figures, TimeSeries course, Timeline timeline) {
         course.close();
         List<Incident> incidents = Incident.of(timeline, course);
         course.smooth();
@@ -170,15 +170,15 @@ public final class BenchCommand implements Callable<Integer> {
     }
 
     /** @param ms 0: until all requests are answered */
-    private void run(Load load, long ms, Stop stop, boolean tell) throws InterruptedException {
+    private void run(Load load, long ms, StopSignal stop, boolean tell) throws InterruptedException {
         long beginNs = shell.time().nowNs();
         long seconds = 0;
-        Figures before = null;
+        BenchResult before = null;
         long waitMs = ms == 0 ? STEP_MS : Math.min(ms, STEP_MS);
         while (waitMs > 0 && !stop.isAsked() && !load.await(waitMs)) {
             long nowNs = shell.time().nowNs();
             if (tell && nowNs - beginNs >= (seconds + 1) * SECOND_NS) {
-                Figures now = load.statistics().figures(nowNs);
+                BenchResult now = load.statistics().figures(nowNs);
                 seconds = (nowNs - beginNs) / SECOND_NS;
                 tell(seconds, before, now);
                 before = now;
@@ -190,7 +190,7 @@ public final class BenchCommand implements Callable<Integer> {
         load.await(shell.settings().requestMs() + GRACE_MS);
     }
 
-    private void tell(long second, Figures before, Figures now) {
+    private void tell(long second, BenchResult before, BenchResult now) {
         if (!shell.console().errIsTty()) {
             return;
         }
@@ -213,7 +213,7 @@ public final class BenchCommand implements Callable<Integer> {
         }
     }
 
-    private int end(Plan plan, Statistics statistics, Figures figures, Stop stop) {
+    private int end(Plan plan, Statistics statistics, BenchResult figures, StopSignal stop) {
         if (figures.unsent() > 0 && !stop.isAsked()) {
             shell.note(figures.unsent() + " requests were never sent: the cluster is slower than --rate.");
         }

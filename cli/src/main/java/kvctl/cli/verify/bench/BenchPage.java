@@ -19,15 +19,15 @@ final class BenchPage {
     private static final int INCIDENTS_MAX = 99;
 
     private final List<String> settings;
-    private final Figures figures;
-    private final Course course;
+    private final BenchResult figures;
+    private final TimeSeries course;
     private final List<Incident> incidents;
 
     /**
      * @param settings what was done, in a few words each
      * @param incidents in order
      */
-    BenchPage(List<String> settings, Figures figures, Course course, List<Incident> incidents) {
+    BenchPage(List<String> settings, BenchResult figures, TimeSeries course, List<Incident> incidents) {
         this.settings = settings;
         this.figures = figures;
         this.course = course;
@@ -53,7 +53,7 @@ final class BenchPage {
 
     private String figures() {
         StringBuilder out = new StringBuilder();
-        Figures.Latency all = figures.all();
+        BenchResult.Latency all = figures.all();
         figure(out, "throughput", number(figures.perSecond(all.count())), "answers per second");
         figure(out, "p50", time(all.p50Us()), "half of the requests were faster");
         figure(out, "p99", time(all.p99Us()), "99 of 100 requests were faster");
@@ -94,7 +94,7 @@ final class BenchPage {
         out.append("<th>delayed writes for</tr></thead>\n<tbody>\n");
         for (int i = 0; i < incidents.size(); i++) {
             Incident incident = incidents.get(i);
-            Course.Wait write = incident.write();
+            TimeSeries.Wait write = incident.write();
             out.append("<tr><td><b class=\"").append(incident.kind().name().toLowerCase(Locale.ROOT));
             out.append("\">").append(i + 1).append("</b><td>");
             out.append(String.format(Locale.ROOT, "%.1f s", (incident.fromNs() - course.beginNs()) / 1e9));
@@ -119,7 +119,7 @@ final class BenchPage {
         return out.toString();
     }
 
-    private void row(StringBuilder out, String name, Figures.Latency latency) {
+    private void row(StringBuilder out, String name, BenchResult.Latency latency) {
         if (latency.count() == 0) {
             return;
         }
@@ -133,7 +133,7 @@ final class BenchPage {
 
     /** What the script draws. */
     private String data() {
-        List<Course.Stretch> stretches = course.stretches();
+        List<TimeSeries.Stretch> stretches = course.stretches();
         long stretchNs = course.stretchNs();
         Json json = new Json().open('{').name("from").number(0);
         json.name("to").number(Math.max(1, stretches.size()) * stretchNs);
@@ -148,7 +148,7 @@ final class BenchPage {
             json.open('[').text(incident.kind().name().toLowerCase(Locale.ROOT));
             json.text(PageText.shown(incident.text(), 300));
             json.number(incident.fromNs() - course.beginNs()).number(incident.toNs() - course.beginNs());
-            Course.Wait write = incident.write();
+            TimeSeries.Wait write = incident.write();
             json.number(write == null ? 0 : write.fromNs() - course.beginNs());
             json.number(write == null ? 0 : write.toNs() - course.beginNs()).close(']');
         }
@@ -156,14 +156,14 @@ final class BenchPage {
     }
 
     private static void curve(
-            Json json, String name, List<Course.Stretch> stretches, ToLongFunction<Course.Stretch> value) {
+            Json json, String name, List<TimeSeries.Stretch> stretches, ToLongFunction<TimeSeries.Stretch> value) {
         json.name(name).open('[');
         stretches.forEach(stretch -> json.number(value.applyAsLong(stretch)));
         json.close(']');
     }
 
     /** In nanoseconds; 0: nothing was sent. */
-    private static long percentile(Course.Stretch stretch, double percent) {
+    private static long percentile(TimeSeries.Stretch stretch, double percent) {
         return stretch.latency.getTotalCount() == 0
                 ? 0
                 : Math.max(1, stretch.latency.getValueAtPercentile(percent)) * 1_000;

@@ -16,7 +16,7 @@ import kvctl.cli.verify.workload.Timeline;
  * @param toNs when it was over
  * @param write the longest one that was under way meanwhile, to the shards that it was about; null: none was
  */
-record Incident(Kind kind, String text, long fromNs, long toNs, Course.Wait write) {
+record Incident(Kind kind, String text, long fromNs, long toNs, TimeSeries.Wait write) {
     /** What it was. */
     enum Kind {
         /** Made on purpose. */
@@ -29,10 +29,10 @@ record Incident(Kind kind, String text, long fromNs, long toNs, Course.Wait writ
     private static final long SEEN_LATE_NS = 3_000_000_000L;
 
     /** All that the timeline has until the last answer came, in order. */
-    static List<Incident> of(Timeline timeline, Course course) {
+    static List<Incident> of(Timeline timeline, TimeSeries course) {
         List<Incident> incidents = new ArrayList<>();
         for (Timeline.Trouble fault : timeline.faults()) {
-            Course.Wait write = course.longestWrite(shard -> true, fault.fromNs(), fault.toNs());
+            TimeSeries.Wait write = course.longestWrite(shard -> true, fault.fromNs(), fault.toNs());
             incidents.add(new Incident(Kind.FAULT, fault.text(), fault.fromNs(), fault.toNs(), write));
         }
         for (Timeline.Change election : timeline.elections()) {
@@ -52,14 +52,14 @@ record Incident(Kind kind, String text, long fromNs, long toNs, Course.Wait writ
     }
 
     /** Who answers a write leads or owns, whether a look has seen it yet or not. */
-    private static Incident of(Kind kind, Timeline.Change change, IntPredicate shards, Course course) {
+    private static Incident of(Kind kind, Timeline.Change change, IntPredicate shards, TimeSeries course) {
         OptionalLong answered = course.handOver(
                 shards,
-                kind == Kind.ELECTION ? Course.Wait::node : Course.Wait::groupId,
+                kind == Kind.ELECTION ? TimeSeries.Wait::node : TimeSeries.Wait::groupId,
                 change.fromNs() - SEEN_LATE_NS,
                 change.atNs());
         long atNs = answered.orElse(change.atNs());
-        Course.Wait write = course.longestWrite(shards, answered.orElse(change.fromNs()), atNs);
+        TimeSeries.Wait write = course.longestWrite(shards, answered.orElse(change.fromNs()), atNs);
         return new Incident(kind, change.text(), atNs, atNs, write);
     }
 }

@@ -30,7 +30,7 @@ public final class Load {
     private final Time time;
     private final long beginNs;
     private final Statistics statistics;
-    private final Course course;
+    private final TimeSeries course;
     private final AtomicInteger running;
     private final CompletableFuture<Void> done = new CompletableFuture<>();
     private final AtomicReference<Throwable> bug = new AtomicReference<>();
@@ -42,7 +42,7 @@ public final class Load {
     private long requests;
     private boolean waits;
 
-    private Load(Plan plan, KeySpace keys, Time time, Course course) {
+    private Load(Plan plan, KeySpace keys, Time time, TimeSeries course) {
         this.plan = plan;
         this.keys = keys;
         this.values = new Values(plan.data().seed(), plan.data().valueBytes());
@@ -60,7 +60,7 @@ public final class Load {
      * @param connections the clients take turns in choosing one
      * @param course begins now; null: nobody wants to know it
      */
-    static Load start(Plan plan, KeySpace keys, List<KvClient> connections, Time time, Course course) {
+    static Load start(Plan plan, KeySpace keys, List<KvClient> connections, Time time, TimeSeries course) {
         Load load = new Load(plan, keys, time, course);
         SplittableRandom random = new SplittableRandom(plan.data().seed());
         for (int i = 0; i < plan.clients(); i++) {
@@ -225,7 +225,7 @@ public final class Load {
                 if (course != null) {
                     boolean writes = request.op() == Workload.Op.WRITE || request.op() == Workload.Op.RMW;
                     Answer by = error == null ? answer : Answer.NONE;
-                    Course.Wait wait = new Course.Wait(request.dueNs(), nowNs, by.node(), by.groupId());
+                    TimeSeries.Wait wait = new TimeSeries.Wait(request.dueNs(), nowNs, by.node(), by.groupId());
                     course.ended(writes ? keys.shard(request.key()) : -1, wait, error == null);
                 }
                 if (error == null) {

@@ -44,7 +44,7 @@ final class Report {
      * @param map of the cluster
      * @param node what one of its nodes says; null if none answered
      */
-    void write(Plan plan, Figures figures, ShardMap map, NodeStatus node) {
+    void write(Plan plan, BenchResult figures, ShardMap map, NodeStatus node) {
         if (shell.writesTable()) {
             latencies(figures);
             shell.console().line("");
@@ -95,7 +95,7 @@ final class Report {
         return words;
     }
 
-    private void latencies(Figures figures) {
+    private void latencies(BenchResult figures) {
         try (Rows rows = shell.rows(
                 KIND,
                 Column.text("op"),
@@ -111,7 +111,7 @@ final class Report {
         }
     }
 
-    private static void latency(Rows rows, String op, Figures figures, Figures.Latency latency) {
+    private static void latency(Rows rows, String op, BenchResult figures, BenchResult.Latency latency) {
         if (latency.count() > 0) {
             rows.row(
                     op,
@@ -126,7 +126,7 @@ final class Report {
     }
 
     /** What tables have beside the latencies. */
-    private void rest(Plan plan, Figures figures) {
+    private void rest(Plan plan, BenchResult figures) {
         number("errors", figures.errors());
         number("unknown", figures.unknown());
         number("not_found", figures.notFound());
@@ -149,7 +149,7 @@ final class Report {
                 : (Object) plan.data().keys();
     }
 
-    private void measured(Figures figures) {
+    private void measured(BenchResult figures) {
         number("ops", figures.all().count());
         number("ops_per_s", figures.perSecond(figures.all().count()));
         number("reads", figures.ops().get(Op.READ).count());
@@ -183,7 +183,7 @@ final class Report {
     }
 
     /** Columns that came later stand behind the others, where nobody counts on another one. */
-    private void more(Plan plan, Figures figures) {
+    private void more(Plan plan, BenchResult figures) {
         for (Op op : List.of(Op.SCAN, Op.RMW)) {
             number(op.word() + "s", figures.ops().get(op).count());
             latency(op.word() + "_", figures.ops().get(op));
@@ -194,7 +194,7 @@ final class Report {
         add(Column.text("dist"), plan.fill() ? null : plan.workload().choice().word());
     }
 
-    private void latency(String prefix, Figures.Latency latency) {
+    private void latency(String prefix, BenchResult.Latency latency) {
         number(prefix + "p50_us", latency.p50Us());
         number(prefix + "p90_us", latency.p90Us());
         number(prefix + "p99_us", latency.p99Us());

@@ -74,18 +74,18 @@ final class Statistics {
     }
 
     /** As it is now, or if it has ended, as it was then and with the answers since. */
-    synchronized Figures figures(long nowNs) {
+    synchronized BenchResult figures(long nowNs) {
         long untilNs = ended ? endNs : nowNs;
         Histogram all = new Histogram(MOST_US, 3);
-        Map<Workload.Op, Figures.Latency> ops = new EnumMap<>(Workload.Op.class);
+        Map<Workload.Op, BenchResult.Latency> ops = new EnumMap<>(Workload.Op.class);
         latencies.forEach((op, latency) -> {
             all.add(latency);
-            ops.put(op, Figures.Latency.of(latency));
+            ops.put(op, BenchResult.Latency.of(latency));
         });
         long openGapNs = heard ? Math.max(0, untilNs - lastAnswerNs) : 0;
-        return new Figures(
+        return new BenchResult(
                 untilNs - beginNs,
-                Figures.Latency.of(all),
+                BenchResult.Latency.of(all),
                 ops,
                 notFound,
                 errors,

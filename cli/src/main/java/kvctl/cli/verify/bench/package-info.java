@@ -9,7 +9,7 @@
  *
  * <p>Read {@link kvctl.cli.verify.bench.BenchCommand}, then {@code Load} (the clients), {@code Workload} and {@code KeySpace}
  * (what is sent to which keys), {@code Statistics} (what is counted how) and {@code Report}. For the page of
- * {@code --report} {@code Course} keeps the load over time, and {@code Incident} finds in it what faults, elections and
+ * {@code --report} {@code TimeSeries} keeps the load over time, and {@code Incident} finds in it what faults, elections and
  * moves did to writes. The statistics get their times as arguments.
  */
 package kvctl.cli.verify.bench;

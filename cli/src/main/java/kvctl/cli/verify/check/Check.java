@@ -11,8 +11,8 @@ import kvctl.check.TxnHistory;
 import kvctl.check.TxnWorkload;
 import kvctl.check.Verdict;
 import kvctl.cli.verify.workload.CheckLoad;
-import kvctl.cli.verify.workload.Lookout;
-import kvctl.cli.verify.workload.Subject;
+import kvctl.cli.verify.workload.ClusterMonitor;
+import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.cli.verify.workload.Timeline;
 import kvctl.client.KvClient;
 
@@ -26,10 +26,10 @@ final class Check implements AutoCloseable {
     /** The limit of the search for each key while the load runs, which needs the processor, too. */
     private static final long STEPS_MEANWHILE = 100_000;
 
-    private final Subject subject;
+    private final SystemUnderTest subject;
     private final List<KvClient> connections = new ArrayList<>();
     private final Recorder recorder = new Recorder(System::nanoTime);
-    private final Lookout lookout;
+    private final ClusterMonitor lookout;
     private final long startNs;
     private final CheckLoad load;
     private final Nemesis nemesis;
@@ -52,7 +52,7 @@ final class Check implements AutoCloseable {
      * @param schedule null: it breaks nothing itself
      */
     Check(
-            Subject subject,
+            SystemUnderTest subject,
             CheckLoad.Options options,
             boolean transacts,
             UnaryOperator<KvClient> wished,
@@ -62,7 +62,7 @@ final class Check implements AutoCloseable {
         for (int i = 0; i < Math.min(CONNECTIONS, options.clients()); i++) {
             connections.add(wished.apply(subject.connect()));
         }
-        lookout = new Lookout(subject);
+        lookout = new ClusterMonitor(subject);
         startNs = System.nanoTime();
         int tags = Math.max(1, options.keys() / TxnWorkload.NAMES.size());
         txns = transacts ? new TxnWorkload(options.prefix(), tags, TxnJudge.TTL_MAX_MS, System::nanoTime) : null;

@@ -18,11 +18,11 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Consistency;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.Stop;
+import kvctl.cli.core.shell.StopSignal;
 import kvctl.cli.core.syntax.Words;
 import kvctl.cli.verify.workload.CheckLoad;
-import kvctl.cli.verify.workload.Judge;
-import kvctl.cli.verify.workload.Subject;
+import kvctl.cli.verify.workload.HistoryChecker;
+import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.cli.verify.workload.Timeline;
 import kvctl.client.Reads;
 import kvctl.node.external.ProgramDiagnostic;
@@ -81,7 +81,7 @@ public final class CheckCommand implements Callable<Integer> {
     private static final String NO_VALUE = "nil";
 
     private final Shell shell;
-    private final Supplier<Subject> subject;
+    private final Supplier<SystemUnderTest> subject;
     private Check running;
     private Wanted runningWanted;
 
@@ -110,7 +110,7 @@ public final class CheckCommand implements Callable<Integer> {
     private String initial;
 
     /** @param subject opens the cluster to check */
-    public CheckCommand(Shell shell, Supplier<Subject> subject) {
+    public CheckCommand(Shell shell, Supplier<SystemUnderTest> subject) {
         this.shell = shell;
         this.subject = subject;
     }
@@ -138,8 +138,8 @@ public final class CheckCommand implements Callable<Integer> {
         }
         long fromNs = System.nanoTime();
         TxnCheck.Finding found = read.txns() == null ? null : TxnJudge.finding(read.txns(), MinimumLoad.ANY);
-        Verdict verdict = found == null ? Judge.verdict(history, MinimumLoad.ANY, reads) : found.verdict();
-        verdict = initial == null && found == null ? Judge.unlessItBegan(history, verdict) : verdict;
+        Verdict verdict = found == null ? HistoryChecker.verdict(history, MinimumLoad.ANY, reads) : found.verdict();
+        verdict = initial == null && found == null ? HistoryChecker.unlessItBegan(history, verdict) : verdict;
         show(verdict, found, history, null, 0, (System.nanoTime() - fromNs) / 1_000_000);
         return code(verdict, writePage(report, verdict, history, null, read.title()));
     }
@@ -150,7 +150,7 @@ public final class CheckCommand implements Callable<Integer> {
         CheckLoad.Options load = options.load(wanted.findings());
         ResultFile.tryOut(wanted.history());
         ResultFile.tryOut(wanted.report());
-        Subject cluster = subject.get();
+        SystemUnderTest cluster = subject.get();
         if (cluster.map().isOfPrograms() && wanted.findings() == null) {
             cluster.close();
             throw UserException.usage(
@@ -216,7 +216,8 @@ public final class CheckCommand implements Callable<Integer> {
         long fromNs = System.nanoTime();
         MinimumLoad least = least(outcome, wanted);
         TxnCheck.Finding found = outcome.txns() == null ? null : TxnJudge.finding(outcome.txns(), least);
-        Verdict verdict = found == null ? Judge.verdict(outcome.history(), least, wanted.reads()) : found.verdict();
+        Verdict verdict =
+                found == null ? HistoryChecker.verdict(outcome.history(), least, wanted.reads()) : found.verdict();
         ProgramDiagnostic broken = wanted.broken();
         verdict = wanted.findings() == null ? verdict : wanted.findings().over(verdict, broken);
         show(verdict, found, outcome.history(), outcome, wanted.seed(), (System.nanoTime() - fromNs) / 1_000_000);
@@ -257,10 +258,10 @@ public final class CheckCommand implements Callable<Integer> {
     }
 
     private void writeScenario(Verdict verdict, Check.Outcome outcome, Wanted wanted) {
-        Path script = Scenario.file(wanted.report(), wanted.seed());
+        Path script = ReproScript.file(wanted.report(), wanted.seed());
         // A fault that can't be made a second time must not end it.
         String command = shell.kvctl() + " -f " + Words.quoted(script.toString()) + " --keep-going";
-        Scenario scenario = Scenario.of(verdict, outcome.timeline(), wanted.words(), command);
+        ReproScript scenario = ReproScript.of(verdict, outcome.timeline(), wanted.words(), command);
         if (scenario == null) {
             return;
         }
@@ -375,7 +376,7 @@ public final class CheckCommand implements Callable<Integer> {
         public Integer call() throws Exception {
             long forMs = Durations.parseMs(time);
             Wanted wanted = wanted(options);
-            try (Stop stop = new Stop(shell);
+            try (StopSignal stop = new StopSignal(shell);
                     Check check = begin(options, wanted, nemesis, kinds, forMs)) {
                 long passedMs = 0;
                 while (passedMs < forMs

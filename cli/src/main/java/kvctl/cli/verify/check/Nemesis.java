@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import kvctl.cli.verify.workload.Subject;
+import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
@@ -16,7 +16,7 @@ final class Nemesis implements AutoCloseable {
     private static final List<String> HEAL_ALL = List.of("resume all", "heal", "start all --wait 0");
 
     private final Schedule schedule;
-    private final Subject cluster;
+    private final SystemUnderTest cluster;
     private final Consumer<String> told;
     private final CountDownLatch stop = new CountDownLatch(1);
     private final Thread thread;
@@ -30,7 +30,7 @@ final class Nemesis implements AutoCloseable {
      * @param cluster runs the commands, on a thread of its own
      * @param told what was done, for people
      */
-    Nemesis(Schedule schedule, Subject cluster, Consumer<String> told) {
+    Nemesis(Schedule schedule, SystemUnderTest cluster, Consumer<String> told) {
         this.schedule = schedule;
         this.cluster = cluster;
         this.told = told;

@@ -4,8 +4,8 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Supplier;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.Stop;
-import kvctl.cli.verify.workload.Subject;
+import kvctl.cli.core.shell.StopSignal;
+import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -27,12 +27,12 @@ import picocli.CommandLine.Option;
         })
 public final class NemesisCommand {
     private final Shell shell;
-    private final Supplier<Subject> subject;
-    private Subject cluster;
+    private final Supplier<SystemUnderTest> subject;
+    private SystemUnderTest cluster;
     private Nemesis running;
 
     /** @param subject opens the cluster to break */
-    public NemesisCommand(Shell shell, Supplier<Subject> subject) {
+    public NemesisCommand(Shell shell, Supplier<SystemUnderTest> subject) {
         this.shell = shell;
         this.subject = subject;
     }
@@ -104,7 +104,7 @@ public final class NemesisCommand {
         @Override
         public Integer call() {
             if (plan) {
-                try (Subject looked = subject.get()) {
+                try (SystemUnderTest looked = subject.get()) {
                     options.nemesis
                             .draw(options.kinds, looked, options.seed(), options.forMs())
                             .script()
@@ -113,7 +113,7 @@ public final class NemesisCommand {
                 shell.console().flush();
                 return 0;
             }
-            try (Stop stop = new Stop(shell)) {
+            try (StopSignal stop = new StopSignal(shell)) {
                 Nemesis nemesis = begin(options);
                 stop.await(options.forMs());
                 end(nemesis);

@@ -2,7 +2,7 @@ package kvctl.cli.verify.check;
 
 import java.util.List;
 import java.util.stream.Collectors;
-import kvctl.cli.verify.workload.Subject;
+import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.UserException;
@@ -28,7 +28,7 @@ final class NemesisOptions {
     private boolean keepQuorum;
 
     /** @param kinds as {@link Schedule#kinds} reads them */
-    Schedule draw(String kinds, Subject cluster, long seed, long forMs) {
+    Schedule draw(String kinds, SystemUnderTest cluster, long seed, long forMs) {
         ShardMap map = cluster.map();
         long everyMs = Durations.parseMs(every);
         if (everyMs < EVERY_MIN_MS) {

@@ -17,8 +17,8 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.Words;
 import kvctl.cli.verify.workload.Timeline;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Recorded;
-import kvctl.cluster.local.StageDir;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.ProgramCommand;
 import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.ProgramDiagnostic;
@@ -33,7 +33,7 @@ final class ProgramFindings {
     private static final long SLACK_US = 2_000;
 
     private final Shell shell;
-    private final StageDir stage;
+    private final ProgramHostDir stage;
     private final MessageFiles files;
     private final boolean keepsData;
     private final long startMs = System.currentTimeMillis();
@@ -42,9 +42,9 @@ final class ProgramFindings {
     ProgramFindings(Shell shell) {
         this.shell = shell;
         ClusterDir dir = shell.connection().target().dir();
-        this.stage = StageDir.of(dir);
+        this.stage = ProgramHostDir.of(dir);
         this.files = new MessageFiles(stage.root());
-        Topology topology = Recorded.read(dir);
+        Topology topology = StoredTopology.read(dir);
         this.keepsData = topology.program().keepsData();
         ProgramCommand.changedFile(dir, topology)
                 .ifPresent(file -> shell.note(file + " has changed since the nodes were started; " + shell.kvctl()

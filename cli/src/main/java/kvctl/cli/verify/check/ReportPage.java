@@ -33,7 +33,7 @@ final class ReportPage {
 
     static String page(Verdict verdict, History history, Timeline timeline, String title) throws IOException {
         PageTemplate template = PageTemplate.of(ReportPage.class, "report.html");
-        ReportFacts facts = new ReportFacts(verdict, history, timeline);
+        ReportSummary facts = new ReportSummary(verdict, history, timeline);
         String head = PageText.html(PageText.shown(title, 200));
         String verdictPart = facts.verdict();
         String windowPart = facts.window();
@@ -41,7 +41,7 @@ final class ReportPage {
                 template.text().length() + 2 * head.length() + utf8Bytes(verdictPart) + utf8Bytes(windowPart) + 20_000;
         ReportData data = new ReportData(verdict, history, timeline, BYTES_MAX - taken);
         String json = data.json();
-        String left = ReportFacts.list(data.leftOut());
+        String left = ReportSummary.list(data.leftOut());
         Map<String, String> parts = Map.of(
                 "title", head,
                 "verdict", verdictPart,

@@ -37,7 +37,7 @@ final class TxnJudge {
         return TxnCheck.check(history, Budget.USUAL, least);
     }
 
-    /** The verdict with the times of what was seen, from which a {@link Scenario} picks its faults. */
+    /** The verdict with the times of what was seen, from which a {@link ReproScript} picks its faults. */
     static Verdict withWindow(TxnCheck.Finding finding, TxnHistory history) {
         List<Operation> window =
                 new TxnHistory(finding.seen(), history.clocks()).outline().operations();

@@ -28,7 +28,7 @@ public final class Appends implements CaseLoad {
     private static final long END_MS = 30_000;
     private static final long MORE_MS = 60_000;
 
-    private final Lab lab;
+    private final TestContext lab;
     private final List<Writer> writers = new ArrayList<>();
     private final double gets;
     private final long pauseMs;
@@ -40,7 +40,8 @@ public final class Appends implements CaseLoad {
      * @param gets how many of all requests are reads, 0 to 1
      * @param pauseMs between two requests of a client
      */
-    public Appends(Lab lab, int clients, List<KvClient> connections, List<byte[]> keys, double gets, long pauseMs) {
+    public Appends(
+            TestContext lab, int clients, List<KvClient> connections, List<byte[]> keys, double gets, long pauseMs) {
         this.lab = lab;
         this.gets = gets;
         this.pauseMs = pauseMs;
@@ -103,10 +104,11 @@ public final class Appends implements CaseLoad {
     public void check() {
         Map<String, List<Seen>> seen = new TreeMap<>();
         for (Writer writer : writers) {
-            seen.computeIfAbsent(Lab.text(writer.key), key -> new ArrayList<>()).addAll(writer.seen());
+            seen.computeIfAbsent(TestContext.text(writer.key), key -> new ArrayList<>())
+                    .addAll(writer.seen());
         }
         seen.forEach((key, requests) -> {
-            String last = lab.get(Lab.bytes(key));
+            String last = lab.get(TestContext.bytes(key));
             String problem = problem(requests, last == null ? "" : last);
             lab.promise(
                     problem == null,
@@ -157,7 +159,8 @@ public final class Appends implements CaseLoad {
             boolean reads = random.nextDouble() < gets;
             String element = reads ? null : number + "." + next++ + ";";
             long fromNs = lab.nowNs();
-            CompletableFuture<Result> sent = reads ? client.getAsync(key) : client.appendAsync(key, Lab.bytes(element));
+            CompletableFuture<Result> sent =
+                    reads ? client.getAsync(key) : client.appendAsync(key, TestContext.bytes(element));
             sent.whenComplete((result, thrown) -> {
                 answered(fromNs, element, result, thrown);
                 later(thrown == null ? pauseMs : BACK_OFF_MS);
@@ -171,7 +174,7 @@ public final class Appends implements CaseLoad {
                 lastNs = nowNs;
                 answered++;
                 acknowledged += element == null ? 0 : 1;
-                String value = element != null || result.value() == null ? "" : Lab.text(result.value());
+                String value = element != null || result.value() == null ? "" : TestContext.text(result.value());
                 seen.add(new Seen(fromNs, nowNs, element, value));
             } else if (element != null && KvClient.failure(thrown).outcome() == KvException.Outcome.UNKNOWN) {
                 seen.add(new Seen(fromNs, Seen.NEVER, element, ""));

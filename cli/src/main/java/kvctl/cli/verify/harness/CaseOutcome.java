@@ -10,7 +10,7 @@ import java.util.List;
  * @param reason null unless skipped
  */
 public record CaseOutcome(
-        Scenario scenario, Kind kind, long ms, Figures figures, List<String> steps, Failed failure, String reason) {
+        Scenario scenario, Kind kind, long ms, CaseMetrics figures, List<String> steps, Failed failure, String reason) {
     /** The verdicts. */
     public enum Kind {
         /** All was as it must be. */

@@ -13,9 +13,9 @@ public final class Configurations {
     private static final long CHANGE_MS = 180_000;
     private static final long RETRY_MS = 15;
 
-    private final Lab lab;
+    private final TestContext lab;
 
-    Configurations(Lab lab) {
+    Configurations(TestContext lab) {
         this.lab = lab;
     }
 
@@ -51,7 +51,8 @@ public final class Configurations {
     Configuration join(String group, List<String> nodes) {
         List<Integer> ids = nodes.stream().map(lab::id).toList();
         return change(
-                "join " + group + " " + Team.list(nodes), new Change.Join(List.of(new Change.NewGroup(group, ids, 1))));
+                "join " + group + " " + GroupFixture.list(nodes),
+                new Change.Join(List.of(new Change.NewGroup(group, ids, 1))));
     }
 
     Configuration leave(String... groups) {

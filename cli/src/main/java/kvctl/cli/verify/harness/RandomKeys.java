@@ -6,7 +6,7 @@ import kvctl.check.MinimumLoad;
 import kvctl.check.Recorder;
 import kvctl.check.Verdict;
 import kvctl.cli.verify.workload.CheckLoad;
-import kvctl.cli.verify.workload.Judge;
+import kvctl.cli.verify.workload.HistoryChecker;
 import kvctl.client.KvClient;
 
 /** All operations on some keys by all clients: what {@code kvctl check} runs. */
@@ -18,7 +18,7 @@ public final class RandomKeys implements CaseLoad {
 
     private static final long LEAST_MS = 60_000;
 
-    private final Lab lab;
+    private final TestContext lab;
     private final List<KvClient> connections;
     private final CheckLoad.Options options;
     private final Recorder recorder;
@@ -27,7 +27,7 @@ public final class RandomKeys implements CaseLoad {
     private int rounds;
 
     /** @param options each start has a seed, and keys, of its own */
-    public RandomKeys(Lab lab, List<KvClient> connections, CheckLoad.Options options) {
+    public RandomKeys(TestContext lab, List<KvClient> connections, CheckLoad.Options options) {
         this.lab = lab;
         this.connections = connections;
         this.options = options;
@@ -80,7 +80,7 @@ public final class RandomKeys implements CaseLoad {
     public void check() {
         lab.expect(answered >= least(), "at least " + least() + " answered requests", answered + " of them");
         History history = recorder.history();
-        Verdict verdict = Judge.verdict(history, new MinimumLoad(1, 1, 0, List.of(), 0));
+        Verdict verdict = HistoryChecker.verdict(history, new MinimumLoad(1, 1, 0, List.of(), 0));
         lab.count("operations", history.operations().size());
         lab.expect(verdict.kind() != Verdict.Kind.UNKNOWN, "a history that can be judged", verdict.reason());
         lab.promise(verdict.kind() == Verdict.Kind.OK, "a linearizable history", verdict.toString());

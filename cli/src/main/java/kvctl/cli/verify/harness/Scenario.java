@@ -10,14 +10,14 @@ import java.util.List;
  * @param test the simulated form, as {@code mvn test -Dtest=} takes it; null if there is none
  * @param part of the course that it belongs to, such as {@code 3A}, which ends its name there; null: of none
  */
-public record Scenario(Suite suite, String name, Needs needs, String what, Body body, String test, String part) {
+public record Scenario(Suite suite, String name, Requirements needs, String what, Body body, String test, String part) {
     /** Does it. Ends without a word if all is as it must be. */
     public interface Body {
         /** @throws Failed if it is not */
-        void run(Lab lab);
+        void run(TestContext lab);
     }
 
-    public static Scenario real(Suite suite, String name, Needs needs, String what, Body body) {
+    public static Scenario real(Suite suite, String name, Requirements needs, String what, Body body) {
         return new Scenario(suite, name, needs, what, body, null, null);
     }
 

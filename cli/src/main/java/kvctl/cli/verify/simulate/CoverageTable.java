@@ -4,9 +4,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.Json;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
@@ -83,14 +83,14 @@ final class CoverageTable {
         for (Operation operation : operations) {
             head.append(' ').append(right(operation.word(), width(operation)));
         }
-        console.line(console.paint(Ink.BOLD, head.toString()));
+        console.line(console.paint(Color.BOLD, head.toString()));
         for (Fault.Kind fault : Coverage.FAULTS) {
             StringBuilder line = new StringBuilder(fault.word());
             line.append(" ".repeat(ROW_WIDTH - line.length()));
             for (Operation operation : operations) {
                 String cell = right(share(coverage.runs(operation, fault)), width(operation));
                 boolean never = coverage.runs(operation, fault) == 0;
-                line.append(' ').append(never ? console.paint(Ink.YELLOW, cell) : cell);
+                line.append(' ').append(never ? console.paint(Color.YELLOW, cell) : cell);
             }
             console.line(line.toString());
         }

@@ -6,7 +6,7 @@ import java.util.concurrent.Callable;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.Stop;
+import kvctl.cli.core.shell.StopSignal;
 import kvctl.node.sim.ClusterRun;
 import kvctl.node.sim.ClusterSize;
 import kvctl.node.sim.ScheduleShrinker;
@@ -200,7 +200,7 @@ public final class SimulateCommand implements Callable<Integer> {
         Progress progress = new Progress(shell);
         long startNs = System.nanoTime();
         long shrinkingNs = 0;
-        try (Stop stop = new Stop(shell)) {
+        try (StopSignal stop = new StopSignal(shell)) {
             for (long n = 0; n <= last - first && !stop.isAsked(); n++) {
                 ClusterRun.Options options = options(first + n);
                 Outcome outcome = ClusterRun.run(options, result.coverage);

@@ -2,16 +2,16 @@ package kvctl.cli.verify.suite;
 
 import java.util.List;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.Stop;
-import kvctl.cli.verify.harness.CaseNotes;
+import kvctl.cli.core.shell.StopSignal;
+import kvctl.cli.verify.harness.CaseLog;
+import kvctl.cli.verify.harness.CaseMetrics;
 import kvctl.cli.verify.harness.CaseOutcome;
 import kvctl.cli.verify.harness.Failed;
-import kvctl.cli.verify.harness.Figures;
-import kvctl.cli.verify.harness.Lab;
-import kvctl.cli.verify.harness.Needs;
+import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Skipped;
-import kvctl.cli.verify.harness.Tidy;
+import kvctl.cli.verify.harness.Teardown;
+import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.KvException;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -21,27 +21,27 @@ import kvctl.text.UserException;
  */
 final class CatalogueRun {
     private final Shell shell;
-    private final Lab lab;
-    private final CaseNotes journal;
-    private final Audience report;
-    private final Stop stop;
-    private final Tidy tidy;
+    private final TestContext lab;
+    private final CaseLog journal;
+    private final RunListener report;
+    private final StopSignal stop;
+    private final Teardown tidy;
     private boolean violated;
     private boolean hurried;
     private RuntimeException untidy;
 
     /** @throws Failed if the cluster can't be used */
-    CatalogueRun(Shell shell, Lab lab, CaseNotes journal, Audience report, Stop stop) {
+    CatalogueRun(Shell shell, TestContext lab, CaseLog journal, RunListener report, StopSignal stop) {
         this.shell = shell;
         this.lab = lab;
         this.journal = journal;
         this.report = report;
         this.stop = stop;
-        this.tidy = new Tidy(lab);
+        this.tidy = new Teardown(lab);
     }
 
     /** Does them, until the user wants an end or the cluster can't be set right. */
-    void run(List<Scenario> chosen, Needs.Stage stage) {
+    void run(List<Scenario> chosen, Requirements.Stage stage) {
         String[] left = {null};
         try {
             for (Scenario scenario : chosen) {
@@ -53,7 +53,7 @@ final class CatalogueRun {
                     done(scenario);
                 } else {
                     report.end(new CaseOutcome(
-                            scenario, CaseOutcome.Kind.SKIP, 0, new Figures(), List.of(), null, missing));
+                            scenario, CaseOutcome.Kind.SKIP, 0, new CaseMetrics(), List.of(), null, missing));
                 }
             }
         } finally {
@@ -120,7 +120,7 @@ final class CatalogueRun {
                     hurried
                             ? "Interrupted while the cluster was being repaired: it may still be broken."
                             : "The cluster could not be repaired: " + untidy.getMessage() + ".",
-                    "kvctl heal; kvctl start all; kvctl query; kvctl delete " + Tidy.MARK,
+                    "kvctl heal; kvctl start all; kvctl query; kvctl delete " + Teardown.MARK,
                     untidy);
         } else if (violated) {
             return ExitCode.VIOLATED.code();

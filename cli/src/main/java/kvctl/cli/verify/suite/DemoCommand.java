@@ -7,12 +7,12 @@ import java.util.function.Supplier;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.Stop;
+import kvctl.cli.core.shell.StopSignal;
 import kvctl.cli.core.syntax.Words;
-import kvctl.cli.verify.harness.CaseNotes;
-import kvctl.cli.verify.harness.Lab;
-import kvctl.cli.verify.harness.Needs;
-import kvctl.cli.verify.workload.Subject;
+import kvctl.cli.verify.harness.CaseLog;
+import kvctl.cli.verify.harness.Requirements;
+import kvctl.cli.verify.harness.TestContext;
+import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -36,7 +36,7 @@ public final class DemoCommand implements Callable<Integer> {
     private static final double PATIENCE = 6;
 
     private final Shell shell;
-    private final Supplier<Subject> subject;
+    private final Supplier<SystemUnderTest> subject;
 
     @Parameters(
             arity = "0..1",
@@ -46,7 +46,7 @@ public final class DemoCommand implements Callable<Integer> {
     private String name;
 
     /** @param subject opens the cluster */
-    public DemoCommand(Shell shell, Supplier<Subject> subject) {
+    public DemoCommand(Shell shell, Supplier<SystemUnderTest> subject) {
         this.shell = shell;
         this.subject = subject;
     }
@@ -65,8 +65,8 @@ public final class DemoCommand implements Callable<Integer> {
                 .filter(each -> each.scenario().name().equals(name))
                 .findFirst()
                 .orElseThrow(this::unknown);
-        try (Stop stop = new Stop(shell);
-                Subject cluster = subject.get()) {
+        try (StopSignal stop = new StopSignal(shell);
+                SystemUnderTest cluster = subject.get()) {
             VerifyCommand.requireSound(shell, "A demo");
             try (DemoReport report = new DemoReport(shell)) {
                 return run(demo, cluster, report, stop);
@@ -74,15 +74,15 @@ public final class DemoCommand implements Callable<Integer> {
         }
     }
 
-    private int run(Demos.Demo demo, Subject cluster, DemoReport report, Stop stop) {
-        CaseNotes journal = new CaseNotes(report::step, System::nanoTime);
-        Lab lab = new Lab(
+    private int run(Demos.Demo demo, SystemUnderTest cluster, DemoReport report, StopSignal stop) {
+        CaseLog journal = new CaseLog(report::step, System::nanoTime);
+        TestContext lab = new TestContext(
                 cluster.running(),
                 journal,
-                new Lab.Options(System.currentTimeMillis(), 0, false, PATIENCE),
+                new TestContext.Options(System.currentTimeMillis(), 0, false, PATIENCE),
                 stop::isAsked);
         try {
-            Needs.Stage stage = VerifyCommand.stage(cluster, lab);
+            Requirements.Stage stage = VerifyCommand.stage(cluster, lab);
             CatalogueRun run = VerifyCommand.begun(shell, lab, journal, report, stop);
             run.run(List.of(demo.scenario()), stage);
             int code = run.code();

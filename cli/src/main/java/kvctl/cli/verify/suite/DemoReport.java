@@ -2,10 +2,10 @@ package kvctl.cli.verify.suite;
 
 import java.util.ArrayList;
 import java.util.List;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.verify.harness.CaseOutcome;
@@ -15,7 +15,7 @@ import kvctl.cli.verify.harness.Scenario;
  * A demo for people who watch: on a terminal each step as it is done. In a pipe, or if a format is asked for, it is one
  * row, and the steps go to standard error.
  */
-final class DemoReport implements Audience, AutoCloseable {
+final class DemoReport implements RunListener, AutoCloseable {
     private final Shell shell;
     private final Console console;
     private final Rows rows;
@@ -38,19 +38,19 @@ final class DemoReport implements Audience, AutoCloseable {
 
     @Override
     public void begin(Scenario scenario) {
-        say(console.paint(Ink.BOLD, scenario.name()) + ": " + scenario.what());
+        say(console.paint(Color.BOLD, scenario.name()) + ": " + scenario.what());
     }
 
     void step(String step) {
         int at = step.indexOf(" s  ") + 4;
-        say(rows == null ? console.paint(Ink.DIM, step.substring(0, at)) + step.substring(at) : step);
+        say(rows == null ? console.paint(Color.DIM, step.substring(0, at)) + step.substring(at) : step);
     }
 
     @Override
     public void end(CaseOutcome ended) {
         outcome = ended;
         if (reason() != null) {
-            say(console.paint(Ink.RED, "Not shown: ") + reason() + ".");
+            say(console.paint(Color.RED, "Not shown: ") + reason() + ".");
         }
         if (rows != null) {
             List<Object> cells = new ArrayList<>();

@@ -6,13 +6,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import kvctl.cli.core.output.TextWidth;
-import kvctl.cli.verify.harness.Lab;
-import kvctl.cli.verify.harness.Needs;
+import kvctl.cli.verify.harness.FaultHandle;
+import kvctl.cli.verify.harness.GroupFixture;
+import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Skipped;
 import kvctl.cli.verify.harness.Suite;
-import kvctl.cli.verify.harness.Team;
-import kvctl.cli.verify.harness.Trouble;
+import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.KvClient;
 import kvctl.client.Reads;
 import kvctl.client.Result;
@@ -43,9 +43,9 @@ public final class Demos {
     private static final String OLD = "Delhi";
     private static final String NEW = "Agra";
 
-    private final Lab lab;
+    private final TestContext lab;
     private final String key;
-    private final Team team;
+    private final GroupFixture team;
 
     /**
      * A demo.
@@ -74,28 +74,30 @@ public final class Demos {
     }
 
     private static Demo demo(String name, String what, Consumer<Demos> body, String moral) {
-        Needs needs = Needs.of(Needs.LEAST, Needs.Power.FAULTS);
+        Requirements needs = Requirements.of(Requirements.LEAST, Requirements.Power.FAULTS);
         return new Demo(Scenario.real(Suite.DEMO, name, needs, what, lab -> body.accept(begin(lab))), moral);
     }
 
-    private Demos(Lab lab, String key, Team team) {
+    private Demos(TestContext lab, String key, GroupFixture team) {
         this.lab = lab;
         this.key = key;
         this.team = team;
     }
 
     /** Takes a key that nobody has, in a group that has a majority without one of its nodes. */
-    private static Demos begin(Lab lab) {
+    private static Demos begin(TestContext lab) {
         Configuration now = lab.controller().configuration(0);
         for (int i = 1; i < KEYS; i++) {
             String name = "demo:city" + (i == 1 ? "" : i);
-            Configuration.Group group = now.group(now.shardGroups()[Shards.of(Lab.bytes(name), lab.shards())]);
-            if (group != null && group.nodeIds().size() >= Needs.LEAST && lab.get(Lab.bytes(name)) == null) {
+            Configuration.Group group = now.group(now.shardGroups()[Shards.of(TestContext.bytes(name), lab.shards())]);
+            if (group != null
+                    && group.nodeIds().size() >= Requirements.LEAST
+                    && lab.get(TestContext.bytes(name)) == null) {
                 lab.named().add(name);
-                return new Demos(lab, name, new Team(lab, group));
+                return new Demos(lab, name, new GroupFixture(lab, group));
             }
         }
-        throw new Skipped("needs a group of " + Needs.LEAST + " nodes");
+        throw new Skipped("needs a group of " + Requirements.LEAST + " nodes");
     }
 
     // --- the demos ---
@@ -110,7 +112,7 @@ public final class Demos {
         KvClient somebody = lab.client(lab.lenient(SHORT_MS)); // The client that wrote it is never shown less.
         Reads there = Reads.STALE.from(lab.id(follower));
         lab.until(() -> OLD.equals(text(ask(somebody, there))), lab.lenient(SHORT_MS));
-        Trouble cut = team.isolate(List.of(follower), ": its group can't reach it, but clients can");
+        FaultHandle cut = team.isolate(List.of(follower), ": its group can't reach it, but clients can");
         put(NEW);
         Result old = ask(somebody, there);
         String heard = Durations.text(old.relaxed().heardMs());
@@ -126,7 +128,7 @@ public final class Demos {
 
     private void lostWrite() {
         String leader = null;
-        Trouble cut = null;
+        FaultHandle cut = null;
         Result accepted = null;
         for (int i = 0; i < TRIES && accepted == null; i++) {
             again(cut, leader);
@@ -136,7 +138,9 @@ public final class Demos {
             ask(client, Reads.LINEARIZABLE);
             client.setRequestTimeoutMs(SHORT_MS);
             CompletableFuture<Result> put = whenCut(
-                    client, lab.id(leader), () -> client.with(Ack.LEADER).putAsync(Lab.bytes(key), Lab.bytes(NEW)));
+                    client,
+                    lab.id(leader),
+                    () -> client.with(Ack.LEADER).putAsync(TestContext.bytes(key), TestContext.bytes(NEW)));
             cut = team.isolate(List.of(leader), ": for a moment it still thinks that it leads");
             Result answer = lab.await(put.exceptionally(refused -> null), "put");
             accepted = answer != null && answer.node().equals(leader) ? answer : null; // Another one led already.
@@ -152,7 +156,7 @@ public final class Demos {
 
     private void lease() {
         String leader = null;
-        Trouble cut = null;
+        FaultHandle cut = null;
         Result old = null;
         for (int i = 0; i < TRIES && old == null; i++) {
             again(cut, leader);
@@ -167,8 +171,8 @@ public final class Demos {
             cut = team.isolate(List.of(leader), ", with " + slow.text() + ": its lease lasts 100 times longer", slow);
             team.leader(cut.sinceNs());
             put(NEW);
-            Result answer =
-                    lab.await(somebody.with(there).getAsync(Lab.bytes(key)).exceptionally(none -> null), "get");
+            Result answer = lab.await(
+                    somebody.with(there).getAsync(TestContext.bytes(key)).exceptionally(none -> null), "get");
             boolean leased = answer != null
                     && answer.relaxed() != null
                     && answer.relaxed().level() == Freshness.Level.LEASE;
@@ -185,7 +189,7 @@ public final class Demos {
     // --- what they have in common ---
 
     /** The last try came to nothing: all is set right before the next one. */
-    private void again(Trouble cut, String leader) {
+    private void again(FaultHandle cut, String leader) {
         if (cut != null) {
             lab.say("%s stepped down too early; trying again", leader);
             cut.heal();
@@ -207,12 +211,13 @@ public final class Demos {
     }
 
     private void put(String value) {
-        Result result = lab.await(lab.client().with(Ack.QUORUM).putAsync(Lab.bytes(key), Lab.bytes(value)), "put");
+        Result result = lab.await(
+                lab.client().with(Ack.QUORUM).putAsync(TestContext.bytes(key), TestContext.bytes(value)), "put");
         say("put " + key + " " + value, "ok, from " + result.node());
     }
 
     private Result ask(KvClient client, Reads reads) {
-        return lab.await(client.with(reads).getAsync(Lab.bytes(key)), "get");
+        return lab.await(client.with(reads).getAsync(TestContext.bytes(key)), "get");
     }
 
     /** A linearizable read, that must see this. */
@@ -239,6 +244,6 @@ public final class Demos {
     }
 
     private static String text(Result result) {
-        return Lab.text(result.value());
+        return TestContext.text(result.value());
     }
 }

@@ -1,7 +1,7 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Needs.Power.FAULTS;
-import static kvctl.cli.verify.harness.Needs.Power.KILLS;
+import static kvctl.cli.verify.harness.Requirements.Power.FAULTS;
+import static kvctl.cli.verify.harness.Requirements.Power.KILLS;
 
 import java.util.EnumSet;
 import java.util.List;
@@ -11,13 +11,13 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import kvctl.cli.verify.harness.Appends;
 import kvctl.cli.verify.harness.CaseLoad;
-import kvctl.cli.verify.harness.Lab;
-import kvctl.cli.verify.harness.Needs;
+import kvctl.cli.verify.harness.FaultHandle;
+import kvctl.cli.verify.harness.GroupFixture;
 import kvctl.cli.verify.harness.RandomKeys;
+import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
-import kvctl.cli.verify.harness.Team;
-import kvctl.cli.verify.harness.Trouble;
+import kvctl.cli.verify.harness.TestContext;
 import kvctl.cli.verify.workload.CheckLoad;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
@@ -58,13 +58,17 @@ public final class KvRaftCases {
     private static List<Scenario> withoutSnapshots() {
         return List.of(
                 load("Basic", 1, 5),
-                load("Speed", Needs.of(3), "1,000 writes, one after the other", KvRaftCases::speed),
+                load("Speed", Requirements.of(3), "1,000 writes, one after the other", KvRaftCases::speed),
                 load("Concurrent", 5, 5),
                 load("Unreliable", 5, 5, With.UNRELIABLE),
-                load("UnreliableOneKey", Needs.of(3, FAULTS), "five clients append to one key", KvRaftCases::oneKey),
+                load(
+                        "UnreliableOneKey",
+                        Requirements.of(3, FAULTS),
+                        "five clients append to one key",
+                        KvRaftCases::oneKey),
                 load(
                         "OnePartition",
-                        Needs.of(5, FAULTS),
+                        Requirements.of(5, FAULTS),
                         "a minority accepts no writes until reconnected",
                         KvRaftCases::onePartition),
                 load("ManyPartitionsOneClient", 1, 5, With.PARTITION),
@@ -88,7 +92,7 @@ public final class KvRaftCases {
         return List.of(
                 load(
                         "SnapshotRPC",
-                        Needs.of(3, FAULTS),
+                        Requirements.of(3, FAULTS),
                         "a follower that was far behind joins a majority",
                         KvRaftCases::snapshotRpc),
                 Scenario.simulated(Suite.KVRAFT, "SnapshotSize", "logs stay short", "KvRaftScenariosTest#SnapshotSize"),
@@ -115,14 +119,14 @@ public final class KvRaftCases {
                         With.RANDOM_KEYS));
     }
 
-    private static Scenario load(String name, Needs needs, String what, Scenario.Body body) {
+    private static Scenario load(String name, Requirements needs, String what, Scenario.Body body) {
         return Scenario.real(Suite.KVRAFT, name, needs, what, body);
     }
 
     private static Scenario load(String name, int clients, int servers, With... with) {
         Set<With> set = EnumSet.noneOf(With.class);
         set.addAll(List.of(with));
-        Set<Needs.Power> powers = EnumSet.noneOf(Needs.Power.class);
+        Set<Requirements.Power> powers = EnumSet.noneOf(Requirements.Power.class);
         if (set.contains(With.UNRELIABLE) || set.contains(With.PARTITION)) {
             powers.add(FAULTS);
         }
@@ -135,11 +139,11 @@ public final class KvRaftCases {
                 + (set.contains(With.PARTITION) ? ", partitions" : "")
                 + (set.contains(With.SNAPSHOT) ? ", snapshots" : "")
                 + (set.contains(With.RESTART) ? ", restarts" : "");
-        return load(name, new Needs(servers, powers), what, lab -> run(lab, clients, servers, set));
+        return load(name, new Requirements(servers, powers), what, lab -> run(lab, clients, servers, set));
     }
 
-    private static void run(Lab lab, int clients, int servers, Set<With> with) {
-        Team team = lab.group(servers);
+    private static void run(TestContext lab, int clients, int servers, Set<With> with) {
+        GroupFixture team = lab.group(servers);
         if (with.contains(With.SNAPSHOT)) {
             RaftSnapshotCases.ensureSnapshots(team);
         }
@@ -149,7 +153,7 @@ public final class KvRaftCases {
                 : ownKeys(lab, team, clients, connections);
         int rounds = lab.pick(1, 3);
         for (int round = 0; round < rounds; round++) {
-            Trouble net = with.contains(With.UNRELIABLE) ? team.unreliable() : null;
+            FaultHandle net = with.contains(With.UNRELIABLE) ? team.unreliable() : null;
             long before = load.answered();
             load.start();
             if (with.contains(With.PARTITION)) {
@@ -174,34 +178,35 @@ public final class KvRaftCases {
     }
 
     /** Two parts by chance, for a little over a second each. */
-    private static void partitions(Lab lab, Team team, int count) {
+    private static void partitions(TestContext lab, GroupFixture team, int count) {
         lab.sleep(lab.pick(300, 1_000));
         for (int i = 0; i < count; i++) {
             List<String> left = team.random(1 + lab.random().nextInt(team.size() - 1));
-            Trouble parted = team.partition(left, team.without(left));
+            FaultHandle parted = team.partition(left, team.without(left));
             lab.sleep(lab.pick(600, 1_000) + lab.random().nextInt(200));
             parted.heal();
         }
     }
 
-    private static CaseLoad ownKeys(Lab lab, Team team, int clients, List<KvClient> connections) {
+    private static CaseLoad ownKeys(TestContext lab, GroupFixture team, int clients, List<KvClient> connections) {
         List<byte[]> keys = IntStream.range(0, clients)
                 .mapToObj(i -> team.key("client-" + i))
                 .toList();
         return new Appends(lab, clients, connections, keys, 0.5, 2);
     }
 
-    private static CaseLoad randomKeys(Lab lab, Team team, int clients, List<KvClient> connections) {
+    private static CaseLoad randomKeys(TestContext lab, GroupFixture team, int clients, List<KvClient> connections) {
         return new RandomKeys(
                 lab,
                 connections,
-                new CheckLoad.Options(clients, RANDOM_KEYS, lab.random().nextLong(), 10, Lab.text(team.key("r"))));
+                new CheckLoad.Options(
+                        clients, RANDOM_KEYS, lab.random().nextLong(), 10, TestContext.text(team.key("r"))));
     }
 
     // --- cases of their own ---
 
-    private static void speed(Lab lab) {
-        Team team = lab.group(3);
+    private static void speed(TestContext lab) {
+        GroupFixture team = lab.group(3);
         byte[] key = team.key("x");
         long fromNs = lab.nowNs();
         for (int i = 0; i < 1_000; i++) {
@@ -212,9 +217,9 @@ public final class KvRaftCases {
         lab.say("1,000 writes, one after the other, %.2f ms each", ms / 1000.0);
     }
 
-    private static void oneKey(Lab lab) {
-        Team team = lab.group(3);
-        Trouble net = team.unreliable();
+    private static void oneKey(TestContext lab) {
+        GroupFixture team = lab.group(3);
+        FaultHandle net = team.unreliable();
         Appends load = new Appends(lab, 5, team.clients(5, true), List.of(team.key("one")), 0, 0);
         load.start();
         load.more(10);
@@ -223,25 +228,25 @@ public final class KvRaftCases {
         load.check();
     }
 
-    private static void onePartition(Lab lab) {
-        Team team = lab.group(5);
+    private static void onePartition(TestContext lab) {
+        GroupFixture team = lab.group(5);
         byte[] key = team.key("a0");
         lab.put(key, "13");
         String leader = team.leader();
         List<String> minority = IntStream.range(0, team.size() - team.majority())
                 .mapToObj(i -> team.after(leader, i))
                 .toList();
-        Trouble parted = team.partition(minority, team.without(minority));
+        FaultHandle parted = team.partition(minority, team.without(minority));
         KvClient major = lab.clientAt(team.without(minority).get(0), CLIENT_MS);
-        lab.await(major.putAsync(key, Lab.bytes("14")), "a put on the side of the majority");
+        lab.await(major.putAsync(key, TestContext.bytes("14")), "a put on the side of the majority");
         lab.say("put on the side of the majority: ok");
         KvClient minor = lab.clientAt(leader, 2 * CLIENT_MS);
-        CompletableFuture<Result> put = minor.putAsync(key, Lab.bytes("15"));
+        CompletableFuture<Result> put = minor.putAsync(key, TestContext.bytes("15"));
         CompletableFuture<Result> get = minor.getAsync(key);
         lab.sleep(1_000);
         lab.promise(!put.isDone() && !get.isDone(), "no answer to put and get in the minority", "an answer");
         lab.say("put and get on the side of the minority: no answer in 1 s, as expected");
-        lab.await(major.putAsync(key, Lab.bytes("16")), "a put on the side of the majority");
+        lab.await(major.putAsync(key, TestContext.bytes("16")), "a put on the side of the majority");
         parted.heal();
         long fromNs = lab.nowNs();
         lab.await(put, "the put of the minority");
@@ -252,12 +257,12 @@ public final class KvRaftCases {
         lab.say("the put that waited was applied last: %s", value);
     }
 
-    private static void snapshotRpc(Lab lab) {
-        Team team = lab.group(3);
+    private static void snapshotRpc(TestContext lab) {
+        GroupFixture team = lab.group(3);
         byte[] key = team.key("b");
         String away = team.after(team.leader(), 1);
         List<String> others = team.without(away);
-        Trouble cut = team.isolate(away);
+        FaultHandle cut = team.isolate(away);
         for (int i = 0; i < 50; i++) {
             lab.put(team.key("b" + i % 10), "v" + i);
         }
@@ -265,7 +270,7 @@ public final class KvRaftCases {
         team.cutLogs(others, team.agree(others.size()));
         cut.heal();
         List<String> out = others.subList(0, team.size() - team.majority());
-        Trouble parted = team.isolate(out);
+        FaultHandle parted = team.isolate(out);
         team.leader();
         lab.put(team.key("c"), "C");
         lab.put(team.key("d"), "D");
@@ -273,7 +278,7 @@ public final class KvRaftCases {
         lab.promise("B".equals(value), "B", value);
         lab.say(
                 "%s serve without %s, and have the writes that %s missed",
-                Team.list(team.without(out)), Team.list(out), away);
+                GroupFixture.list(team.without(out)), GroupFixture.list(out), away);
         parted.heal();
         lab.put(team.key("e"), "E");
         team.agree(team.size());

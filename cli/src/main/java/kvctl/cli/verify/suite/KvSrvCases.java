@@ -1,17 +1,17 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Needs.Power.FAULTS;
+import static kvctl.cli.verify.harness.Requirements.Power.FAULTS;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import kvctl.cli.verify.harness.Lab;
-import kvctl.cli.verify.harness.Needs;
+import kvctl.cli.verify.harness.FaultHandle;
+import kvctl.cli.verify.harness.GroupFixture;
 import kvctl.cli.verify.harness.RandomKeys;
+import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
-import kvctl.cli.verify.harness.Team;
-import kvctl.cli.verify.harness.Trouble;
+import kvctl.cli.verify.harness.TestContext;
 import kvctl.cli.verify.workload.CheckLoad;
 import kvctl.client.KvClient;
 import kvctl.client.RequestId;
@@ -30,12 +30,12 @@ public final class KvSrvCases {
         return List.of(
                 real(
                         "ReliablePut",
-                        Needs.of(3),
+                        Requirements.of(3),
                         "a put must name the version that the key has",
                         KvSrvCases::reliablePut),
                 real(
                         "PutConcurrentReliable",
-                        Needs.of(3),
+                        Requirements.of(3),
                         "ten clients write one key at the same time",
                         KvSrvCases::concurrent),
                 Scenario.simulated(
@@ -45,17 +45,17 @@ public final class KvSrvCases {
                         "KvMachineTest#E4*"),
                 real(
                         "UnreliableNet",
-                        Needs.of(3, FAULTS),
+                        Requirements.of(3, FAULTS),
                         "each put is applied once, even if it is sent again",
                         KvSrvCases::unreliable));
     }
 
-    private static Scenario real(String name, Needs needs, String what, Scenario.Body body) {
+    private static Scenario real(String name, Requirements needs, String what, Scenario.Body body) {
         return Scenario.real(Suite.KVSRV, name, needs, what, body);
     }
 
-    private static void reliablePut(Lab lab) {
-        Team team = lab.group(3);
+    private static void reliablePut(TestContext lab) {
+        GroupFixture team = lab.group(3);
         byte[] key = team.key("k");
         Result absent = put(lab, key, 7, "no");
         lab.promise(!absent.done() && lab.get(key) == null, "version 7 of a new key to be refused", "it was accepted");
@@ -74,16 +74,16 @@ public final class KvSrvCases {
         lab.say("versions %d and %d; three puts at other versions refused", first.version(), second.version());
     }
 
-    private static Result put(Lab lab, byte[] key, long version, String value) {
-        return lab.await(lab.client().casAsync(key, version, Lab.bytes(value)), "cas");
+    private static Result put(TestContext lab, byte[] key, long version, String value) {
+        return lab.await(lab.client().casAsync(key, version, TestContext.bytes(value)), "cas");
     }
 
-    private static void concurrent(Lab lab) {
-        Team team = lab.group(3);
+    private static void concurrent(TestContext lab) {
+        GroupFixture team = lab.group(3);
         RandomKeys load = new RandomKeys(
                 lab,
                 team.clients(CLIENTS, false),
-                new CheckLoad.Options(CLIENTS, 1, lab.random().nextLong(), 2, Lab.text(team.key("k"))));
+                new CheckLoad.Options(CLIENTS, 1, lab.random().nextLong(), 2, TestContext.text(team.key("k"))));
         load.start();
         lab.say("%d clients on one key", CLIENTS);
         lab.sleep(1_000);
@@ -91,9 +91,9 @@ public final class KvSrvCases {
         load.check();
     }
 
-    private static void unreliable(Lab lab) {
-        Team team = lab.group(3);
-        Trouble net = team.unreliable();
+    private static void unreliable(TestContext lab) {
+        GroupFixture team = lab.group(3);
+        FaultHandle net = team.unreliable();
         List<KvClient> clients = team.clients(team.size(), true);
         byte[] key = team.key("k");
         long version = 0;
@@ -117,10 +117,11 @@ public final class KvSrvCases {
     }
 
     /** A put whose outcome is unknown is sent again under its name until it is known. */
-    private static Result once(Lab lab, KvClient client, byte[] key, long version, String value, int[] repeated) {
+    private static Result once(
+            TestContext lab, KvClient client, byte[] key, long version, String value, int[] repeated) {
         RequestId id = null;
         for (int attempt = 1; attempt <= ATTEMPTS; attempt++) {
-            CompletableFuture<Result> sent = client.casAsync(key, version, Lab.bytes(value), id);
+            CompletableFuture<Result> sent = client.casAsync(key, version, TestContext.bytes(value), id);
             lab.until(sent::isDone, 2 * UNTIL_MS);
             try {
                 return sent.join();

@@ -1,23 +1,23 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Needs.Power.FAULTS;
+import static kvctl.cli.verify.harness.Requirements.Power.FAULTS;
 
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
-import kvctl.cli.verify.harness.Lab;
-import kvctl.cli.verify.harness.Needs;
+import kvctl.cli.verify.harness.FaultHandle;
+import kvctl.cli.verify.harness.GroupFixture;
+import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
-import kvctl.cli.verify.harness.Team;
-import kvctl.cli.verify.harness.Trouble;
+import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 
 /** The course's lock on compare-and-set: never two holders, whatever the network does. */
 public final class LockCases {
-    private static final byte[] FREE = Lab.bytes("free");
+    private static final byte[] FREE = TestContext.bytes("free");
     private static final long STEP_MS = 10;
 
     /** Fewer prove nothing. */
@@ -26,14 +26,14 @@ public final class LockCases {
     /** A holder whose release was lost must come to its end. */
     private static final long END_MS = 30_000;
 
-    private final Lab lab;
+    private final TestContext lab;
     private final byte[] lock;
     private final AtomicInteger holders = new AtomicInteger();
     private final AtomicInteger mostHolders = new AtomicInteger();
     private final AtomicInteger times = new AtomicInteger();
     private volatile boolean stopped;
 
-    private LockCases(Lab lab, byte[] lock) {
+    private LockCases(TestContext lab, byte[] lock) {
         this.lab = lab;
         this.lock = lock;
     }
@@ -52,14 +52,14 @@ public final class LockCases {
         return Scenario.real(
                 Suite.LOCK,
                 name,
-                unreliable ? Needs.of(3, FAULTS) : Needs.of(3),
+                unreliable ? Requirements.of(3, FAULTS) : Requirements.of(3),
                 what,
                 lab -> run(lab, clients, unreliable));
     }
 
-    private static void run(Lab lab, int clients, boolean unreliable) {
-        Team team = lab.group(3);
-        Trouble net = unreliable ? team.unreliable() : null;
+    private static void run(TestContext lab, int clients, boolean unreliable) {
+        GroupFixture team = lab.group(3);
+        FaultHandle net = unreliable ? team.unreliable() : null;
         List<KvClient> connections = team.clients(clients, unreliable);
         LockCases cases = new LockCases(lab, team.key("lock"));
         lab.atEnd(() -> cases.stopped = true);
@@ -94,7 +94,7 @@ public final class LockCases {
 
         Holder(KvClient client, String name) {
             this.client = client;
-            this.name = Lab.bytes(name);
+            this.name = TestContext.bytes(name);
         }
 
         void ask() {

@@ -1,7 +1,7 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Needs.Power.FAULTS;
-import static kvctl.cli.verify.harness.Needs.Power.KILLS;
+import static kvctl.cli.verify.harness.Requirements.Power.FAULTS;
+import static kvctl.cli.verify.harness.Requirements.Power.KILLS;
 
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -10,13 +10,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import kvctl.cli.verify.harness.Appends;
-import kvctl.cli.verify.harness.Lab;
-import kvctl.cli.verify.harness.Needs;
+import kvctl.cli.verify.harness.FaultHandle;
+import kvctl.cli.verify.harness.GroupFixture;
+import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Skipped;
 import kvctl.cli.verify.harness.Suite;
-import kvctl.cli.verify.harness.Team;
-import kvctl.cli.verify.harness.Trouble;
+import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.Result;
 
 /**
@@ -43,7 +43,7 @@ public final class RaftCases {
                 .toList();
     }
 
-    private static Scenario real(String name, Needs needs, String what, Scenario.Body body) {
+    private static Scenario real(String name, Requirements needs, String what, Scenario.Body body) {
         return Scenario.real(Suite.RAFT, name, needs, what, body);
     }
 
@@ -55,58 +55,62 @@ public final class RaftCases {
         return List.of(
                 real(
                         "InitialElection",
-                        Needs.of(3),
+                        Requirements.of(3),
                         "one leader, and all nodes stay in its term",
                         RaftCases::initialElection),
                 real(
                         "ReElection",
-                        Needs.of(3, FAULTS),
+                        Requirements.of(3, FAULTS),
                         "cut off the leader, then the majority; reconnect them",
                         RaftCases::reElection),
                 real(
                         "ManyElections",
-                        Needs.of(7, FAULTS),
+                        Requirements.of(7, FAULTS),
                         "cut off random nodes, again and again",
                         RaftCases::manyElections));
     }
 
     private static List<Scenario> agreement() {
         return List.of(
-                real("BasicAgree", Needs.of(3), "three writes get consecutive log indexes", RaftCases::basicAgree),
+                real(
+                        "BasicAgree",
+                        Requirements.of(3),
+                        "three writes get consecutive log indexes",
+                        RaftCases::basicAgree),
                 simulated("RPCBytes", "a write is sent only once to each node"),
                 real(
                         "FollowerFailure",
-                        Needs.of(3, FAULTS),
+                        Requirements.of(3, FAULTS),
                         "writes work without one follower, not without both",
                         RaftCases::followerFailure),
                 real(
                         "LeaderFailure",
-                        Needs.of(3, FAULTS),
+                        Requirements.of(3, FAULTS),
                         "writes work without the leader, not without the next one",
                         RaftCases::leaderFailure),
                 real(
                         "FailAgree",
-                        Needs.of(3, FAULTS),
+                        Requirements.of(3, FAULTS),
                         "a follower misses four writes and catches up",
                         RaftCases::failAgree),
                 real(
                         "FailNoAgree",
-                        Needs.of(5, FAULTS),
+                        Requirements.of(5, FAULTS),
                         "no commit while the majority is cut off",
                         RaftCases::failNoAgree),
                 real(
                         "ConcurrentStarts",
-                        Needs.of(3),
+                        Requirements.of(3),
                         "five writes at once, each at its own log index",
                         RaftCases::concurrentStarts),
                 real(
                         "Rejoin",
-                        Needs.of(3, FAULTS),
+                        Requirements.of(3, FAULTS),
                         "an old leader returns with writes that nobody else has",
                         RaftCases::rejoin),
                 real(
                         "Backup",
-                        Needs.of(5, FAULTS),
+                        Requirements.of(5, FAULTS),
                         "logs that differ by many entries are repaired quickly",
                         RaftCases::backup),
                 simulated("Count", "elections and writes need few messages"));
@@ -116,50 +120,50 @@ public final class RaftCases {
         return List.of(
                 real(
                         "Persist1",
-                        Needs.of(3, KILLS),
+                        Requirements.of(3, KILLS),
                         "kill -9 all nodes, then the leader, then a follower",
                         RaftCases::persist1),
                 real(
                         "Persist2",
-                        Needs.of(5, KILLS),
+                        Requirements.of(5, KILLS),
                         "restart nodes in turn, always with a majority",
                         RaftCases::persist2),
                 real(
                         "Persist3",
-                        Needs.of(3, KILLS),
+                        Requirements.of(3, KILLS),
                         "leader and follower die while the third node is behind",
                         RaftCases::persist3),
                 real(
                         "Figure8",
-                        Needs.of(5, KILLS),
+                        Requirements.of(5, KILLS),
                         "the leader dies right after a write, again and again",
                         RaftCases::figure8),
                 real(
                         "UnreliableAgree",
-                        Needs.of(5, FAULTS),
+                        Requirements.of(5, FAULTS),
                         "writes on an unreliable network",
                         RaftCases::unreliableAgree),
                 real(
                         "Figure8Unreliable",
-                        Needs.of(5, FAULTS),
+                        Requirements.of(5, FAULTS),
                         "like Figure8, with cut links and late messages",
                         RaftCases::figure8Unreliable),
                 real(
                         "ReliableChurn",
-                        Needs.of(5, FAULTS, KILLS),
+                        Requirements.of(5, FAULTS, KILLS),
                         "clients write while nodes are cut off, killed and started",
                         lab -> churn(lab, false)),
                 real(
                         "UnreliableChurn",
-                        Needs.of(5, FAULTS, KILLS),
+                        Requirements.of(5, FAULTS, KILLS),
                         "like ReliableChurn, on an unreliable network",
                         lab -> churn(lab, true)));
     }
 
     // --- elections ---
 
-    private static void initialElection(Lab lab) {
-        Team team = lab.group(3);
+    private static void initialElection(TestContext lab) {
+        GroupFixture team = lab.group(3);
         team.leader();
         lab.sleep(50);
         long term = team.term();
@@ -172,14 +176,14 @@ public final class RaftCases {
         lab.count("term changes", later - term); // The suite only warns, too.
     }
 
-    private static void reElection(Lab lab) {
-        Team team = lab.group(3);
-        Trouble first = team.isolate(team.leader());
+    private static void reElection(TestContext lab) {
+        GroupFixture team = lab.group(3);
+        FaultHandle first = team.isolate(team.leader());
         team.leader(first.sinceNs());
         first.heal();
         String leader = team.leader();
-        Trouble followers = team.isolate(team.without(leader).subList(0, team.majority() - 1));
-        Trouble last = team.isolate(leader);
+        FaultHandle followers = team.isolate(team.without(leader).subList(0, team.majority() - 1));
+        FaultHandle last = team.isolate(leader);
         lab.sleep(lab.pick(QUIET_MS, SUITE_QUIET_MS));
         team.noLeader();
         followers.heal();
@@ -188,11 +192,11 @@ public final class RaftCases {
         team.leader();
     }
 
-    private static void manyElections(Lab lab) {
-        Team team = lab.group(7);
+    private static void manyElections(TestContext lab) {
+        GroupFixture team = lab.group(7);
         team.leader();
         for (int round = 0; round < lab.pick(3, 9); round++) {
-            Trouble cut = team.isolate(team.random(team.size() - team.majority()));
+            FaultHandle cut = team.isolate(team.random(team.size() - team.majority()));
             team.leader(cut.sinceNs());
             cut.heal();
         }
@@ -201,8 +205,8 @@ public final class RaftCases {
 
     // --- agreement ---
 
-    private static void basicAgree(Lab lab) {
-        Team team = lab.group(3);
+    private static void basicAgree(TestContext lab) {
+        GroupFixture team = lab.group(3);
         String leader = team.leader();
         long index = team.agree(team.size());
         long term = team.term(leader);
@@ -218,11 +222,11 @@ public final class RaftCases {
         }
     }
 
-    private static void followerFailure(Lab lab) {
-        Team team = lab.group(3);
+    private static void followerFailure(TestContext lab) {
+        GroupFixture team = lab.group(3);
         team.agree(team.size());
         String leader = team.leader();
-        Trouble one = team.isolate(team.after(leader, 1));
+        FaultHandle one = team.isolate(team.after(leader, 1));
         team.agree(team.size() - 1);
         lab.sleep(lab.pick(500, 1_000));
         team.agree(team.size() - 1);
@@ -232,8 +236,8 @@ public final class RaftCases {
         team.nothing(List.of(leader), 1, lab.pick(QUIET_MS, SUITE_QUIET_MS), SUBMIT_MS);
     }
 
-    private static void leaderFailure(Lab lab) {
-        Team team = lab.group(3);
+    private static void leaderFailure(TestContext lab) {
+        GroupFixture team = lab.group(3);
         team.agree(team.size());
         String first = team.leader();
         team.isolate(first);
@@ -247,10 +251,10 @@ public final class RaftCases {
         team.nothing(team.nodes(), 1, lab.pick(QUIET_MS, SUITE_QUIET_MS), SUBMIT_MS);
     }
 
-    private static void failAgree(Lab lab) {
-        Team team = lab.group(3);
+    private static void failAgree(TestContext lab) {
+        GroupFixture team = lab.group(3);
         team.agree(team.size());
-        Trouble away = team.isolate(team.after(team.leader(), 1));
+        FaultHandle away = team.isolate(team.after(team.leader(), 1));
         team.agree(team.size() - 1);
         team.agree(team.size() - 1);
         lab.sleep(lab.pick(300, 1_000));
@@ -262,15 +266,15 @@ public final class RaftCases {
         team.agree(team.size());
     }
 
-    private static void failNoAgree(Lab lab) {
-        Team team = lab.group(5);
+    private static void failNoAgree(TestContext lab) {
+        GroupFixture team = lab.group(5);
         long index = team.agree(team.size());
         String leader = team.leader();
         List<String> cut = IntStream.range(1, team.majority() + 1)
                 .mapToObj(i -> team.after(leader, i))
                 .filter(node -> !node.equals(leader))
                 .toList();
-        Trouble away = team.isolate(cut);
+        FaultHandle away = team.isolate(cut);
         team.nothing(List.of(leader), 1, lab.pick(QUIET_MS, SUITE_QUIET_MS), SUBMIT_MS);
         away.heal();
         team.leader();
@@ -278,12 +282,12 @@ public final class RaftCases {
         lab.promise(next > index, "an index above " + index, "index " + next);
     }
 
-    private static void concurrentStarts(Lab lab) {
-        Team team = lab.group(3);
+    private static void concurrentStarts(TestContext lab) {
+        GroupFixture team = lab.group(3);
         for (int attempt = 1; attempt <= 5; attempt++) {
             long term = team.term(team.leader());
             List<CompletableFuture<Result>> five = IntStream.range(0, 5)
-                    .mapToObj(i -> lab.client().putAsync(team.key("start-" + i), Lab.bytes("x")))
+                    .mapToObj(i -> lab.client().putAsync(team.key("start-" + i), TestContext.bytes("x")))
                     .toList();
             List<Long> indexes = lab.awaitAll(five, "five puts at once").stream()
                     .map(Result::index)
@@ -297,14 +301,14 @@ public final class RaftCases {
         lab.expect(false, "a term that lasts for five writes", "a new term in each of five tries");
     }
 
-    private static void rejoin(Lab lab) {
-        Team team = lab.group(3);
+    private static void rejoin(TestContext lab) {
+        GroupFixture team = lab.group(3);
         team.agree(team.size());
         String first = team.leader();
-        Trouble one = team.isolate(first);
+        FaultHandle one = team.isolate(first);
         lost(lab, team, first, 3, 300);
         team.agree(team.size() - 1);
-        Trouble other = team.isolate(team.leader());
+        FaultHandle other = team.isolate(team.leader());
         one.heal();
         team.agree(team.majority());
         other.heal();
@@ -312,7 +316,7 @@ public final class RaftCases {
     }
 
     /** A leader without a majority takes writes into its log, and not further. */
-    private static void lost(Lab lab, Team team, String leader, int entries, long ms) {
+    private static void lost(TestContext lab, GroupFixture team, String leader, int entries, long ms) {
         long before = team.lastIndex(leader);
         team.nothing(List.of(leader), entries, ms, SUBMIT_MS);
         long taken = team.lastIndex(leader) - before;
@@ -320,8 +324,8 @@ public final class RaftCases {
     }
 
     /** Three sides in turn: the first leader's, the majority's, and one that joins some of both. */
-    private static void backup(Lab lab) {
-        Team team = lab.group(5);
+    private static void backup(TestContext lab) {
+        GroupFixture team = lab.group(5);
         int entries = 50;
         team.agree(team.size());
         String first = team.leader();
@@ -329,17 +333,17 @@ public final class RaftCases {
                 .mapToObj(i -> team.after(first, i))
                 .toList();
         List<String> rest = team.without(old);
-        Trouble side = team.isolate(rest);
+        FaultHandle side = team.isolate(rest);
         lost(lab, team, first, entries, 500);
-        Trouble gone = team.isolate(old);
+        FaultHandle gone = team.isolate(old);
         side.heal();
         team.agree(rest.size(), entries);
         String second = team.leader();
         String other =
                 rest.stream().filter(node -> !node.equals(second)).findFirst().orElseThrow();
-        Trouble third = team.isolate(other);
+        FaultHandle third = team.isolate(other);
         lost(lab, team, second, entries, 500);
-        Trouble others =
+        FaultHandle others =
                 team.isolate(rest.stream().filter(node -> !node.equals(other)).toList());
         gone.heal();
         third.heal();
@@ -350,8 +354,8 @@ public final class RaftCases {
 
     // --- persistence ---
 
-    private static void persist1(Lab lab) {
-        Team team = lab.group(3);
+    private static void persist1(TestContext lab) {
+        GroupFixture team = lab.group(3);
         team.agree(team.size());
         restart(lab, team.nodes());
         team.agree(team.size());
@@ -369,13 +373,13 @@ public final class RaftCases {
         team.agree(team.size());
     }
 
-    static void restart(Lab lab, List<String> nodes) {
+    static void restart(TestContext lab, List<String> nodes) {
         lab.kill(nodes);
         lab.start(nodes);
     }
 
-    private static void persist2(Lab lab) {
-        Team team = lab.group(5);
+    private static void persist2(TestContext lab) {
+        GroupFixture team = lab.group(5);
         for (int round = 0; round < lab.pick(1, 5); round++) {
             team.agree(team.size());
             String leader = team.leader();
@@ -396,8 +400,8 @@ public final class RaftCases {
         team.agree(team.size());
     }
 
-    private static void persist3(Lab lab) {
-        Team team = lab.group(3);
+    private static void persist3(TestContext lab) {
+        GroupFixture team = lab.group(3);
         team.agree(team.size());
         String leader = team.leader();
         List<String> stale = IntStream.range(0, team.size() - team.majority())
@@ -415,8 +419,8 @@ public final class RaftCases {
         team.agree(team.size());
     }
 
-    private static void figure8(Lab lab) {
-        Team team = lab.group(5);
+    private static void figure8(TestContext lab) {
+        GroupFixture team = lab.group(5);
         team.agree(team.size());
         Appends load = load(lab, team, false);
         load.start();
@@ -438,21 +442,21 @@ public final class RaftCases {
         load.check();
     }
 
-    private static Appends load(Lab lab, Team team, boolean unreliable) {
+    private static Appends load(TestContext lab, GroupFixture team, boolean unreliable) {
         List<byte[]> keys =
                 IntStream.range(0, 3).mapToObj(i -> team.key("client-" + i)).toList();
         return new Appends(lab, 3, team.clients(3, unreliable), keys, 0.1, 5);
     }
 
-    private static void unreliableAgree(Lab lab) {
-        Team team = lab.group(5);
-        Trouble net = team.unreliable();
+    private static void unreliableAgree(TestContext lab) {
+        GroupFixture team = lab.group(5);
+        FaultHandle net = team.unreliable();
         int rounds = lab.pick(10, 49);
         List<CompletableFuture<Result>> parallel = new ArrayList<>();
         long fromNs = lab.nowNs();
         for (int round = 0; round < rounds; round++) {
             for (int i = 0; i < 5; i++) {
-                parallel.add(lab.client().putAsync(team.key("agree-" + i), Lab.bytes("v" + round)));
+                parallel.add(lab.client().putAsync(team.key("agree-" + i), TestContext.bytes("v" + round)));
             }
             lab.await(parallel.get(parallel.size() - 1), "a put on the unreliable network");
         }
@@ -462,13 +466,13 @@ public final class RaftCases {
         team.agree(team.size());
     }
 
-    private static void figure8Unreliable(Lab lab) {
-        Team team = lab.group(5);
+    private static void figure8Unreliable(TestContext lab) {
+        GroupFixture team = lab.group(5);
         team.agree(team.size());
-        List<Trouble> net = new ArrayList<>(List.of(team.unreliable()));
+        List<FaultHandle> net = new ArrayList<>(List.of(team.unreliable()));
         Appends load = load(lab, team, true);
         load.start();
-        List<Trouble> cuts = new ArrayList<>();
+        List<FaultHandle> cuts = new ArrayList<>();
         int rounds = lab.pick(8, 60);
         for (int round = 0; round < rounds; round++) {
             if (round == rounds / 5) {
@@ -480,19 +484,19 @@ public final class RaftCases {
                 cuts.remove(lab.random().nextInt(cuts.size())).heal();
             }
         }
-        cuts.forEach(Trouble::heal);
-        net.forEach(Trouble::heal);
+        cuts.forEach(FaultHandle::heal);
+        net.forEach(FaultHandle::heal);
         team.agree(team.size());
         load.stop();
         load.check();
     }
 
-    private static void churn(Lab lab, boolean unreliable) {
-        Team team = lab.group(5);
-        Trouble net = unreliable ? team.unreliable() : null;
+    private static void churn(TestContext lab, boolean unreliable) {
+        GroupFixture team = lab.group(5);
+        FaultHandle net = unreliable ? team.unreliable() : null;
         Appends load = load(lab, team, unreliable);
         load.start();
-        List<Trouble> cuts = new ArrayList<>();
+        List<FaultHandle> cuts = new ArrayList<>();
         for (int round = 0; round < lab.pick(6, 20); round++) {
             List<String> here = team.without(lab.away());
             if (lab.random().nextInt(10) < 2 && here.size() > 1) {
@@ -510,7 +514,7 @@ public final class RaftCases {
             }
             lab.sleep(700);
         }
-        cuts.forEach(Trouble::heal);
+        cuts.forEach(FaultHandle::heal);
         lab.start(lab.dead().stream().sorted().toList());
         if (net != null) {
             net.heal();

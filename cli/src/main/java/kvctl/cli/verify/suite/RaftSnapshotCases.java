@@ -1,17 +1,17 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Needs.Power.FAULTS;
-import static kvctl.cli.verify.harness.Needs.Power.KILLS;
+import static kvctl.cli.verify.harness.Requirements.Power.FAULTS;
+import static kvctl.cli.verify.harness.Requirements.Power.KILLS;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
-import kvctl.cli.verify.harness.Lab;
-import kvctl.cli.verify.harness.Needs;
+import kvctl.cli.verify.harness.FaultHandle;
+import kvctl.cli.verify.harness.GroupFixture;
+import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
-import kvctl.cli.verify.harness.Team;
-import kvctl.cli.verify.harness.Trouble;
+import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.Result;
 
 /**
@@ -27,55 +27,55 @@ final class RaftSnapshotCases {
         return List.of(
                 real(
                         "SnapshotBasic",
-                        Needs.of(3),
+                        Requirements.of(3),
                         "snapshots replace log entries, and no write is lost",
                         lab -> install(lab, false, false, false)),
                 real(
                         "SnapshotInstall",
-                        Needs.of(3, FAULTS),
+                        Requirements.of(3, FAULTS),
                         "a follower that is far behind gets a snapshot",
                         lab -> install(lab, true, false, false)),
                 real(
                         "SnapshotInstallUnreliable",
-                        Needs.of(3, FAULTS),
+                        Requirements.of(3, FAULTS),
                         "like SnapshotInstall, on an unreliable network",
                         lab -> install(lab, true, false, true)),
                 real(
                         "SnapshotInstallCrash",
-                        Needs.of(3, KILLS),
+                        Requirements.of(3, KILLS),
                         "like SnapshotInstall, with the follower killed",
                         lab -> install(lab, false, true, false)),
                 real(
                         "SnapshotInstallUnCrash",
-                        Needs.of(3, FAULTS, KILLS),
+                        Requirements.of(3, FAULTS, KILLS),
                         "like SnapshotInstallCrash, on an unreliable network",
                         lab -> install(lab, false, true, true)),
                 real(
                         "SnapshotAllCrash",
-                        Needs.of(3, KILLS),
+                        Requirements.of(3, KILLS),
                         "kill -9 all nodes after a snapshot: nothing is lost",
                         RaftSnapshotCases::snapshotAllCrash),
                 real(
                         "SnapshotInit",
-                        Needs.of(3, KILLS),
+                        Requirements.of(3, KILLS),
                         "kill -9 all nodes twice, with one write in between",
                         RaftSnapshotCases::snapshotInit));
     }
 
-    private static Scenario real(String name, Needs needs, String what, Scenario.Body body) {
+    private static Scenario real(String name, Requirements needs, String what, Scenario.Body body) {
         return Scenario.real(Suite.RAFT, name, needs, what, body);
     }
 
     /** A member is there, cut off or dead while the others write until they have cut their logs behind it. */
-    private static void install(Lab lab, boolean cut, boolean crash, boolean unreliable) {
-        Team team = lab.group(3);
+    private static void install(TestContext lab, boolean cut, boolean crash, boolean unreliable) {
+        GroupFixture team = lab.group(3);
         for (int round = 0; round < lab.pick(1, 3); round++) {
             team.agree(team.size());
-            Trouble net = unreliable ? team.unreliable() : null;
+            FaultHandle net = unreliable ? team.unreliable() : null;
             String leader = team.leader();
             String victim = round % 3 == 1 ? leader : team.after(leader, 1);
             write(lab, team, "before-" + round, 0);
-            Trouble away = cut ? team.isolate(victim) : null;
+            FaultHandle away = cut ? team.isolate(victim) : null;
             if (crash) {
                 lab.kill(List.of(victim));
             }
@@ -99,15 +99,15 @@ final class RaftSnapshotCases {
     }
 
     /** Into half of the keys, or from the first on into all. */
-    private static void write(Lab lab, Team team, String value, int from) {
+    private static void write(TestContext lab, GroupFixture team, String value, int from) {
         List<CompletableFuture<Result>> puts = IntStream.range(from, KEYS)
-                .mapToObj(i -> lab.client().putAsync(team.key("known-" + i), Lab.bytes(value + "-" + i)))
+                .mapToObj(i -> lab.client().putAsync(team.key("known-" + i), TestContext.bytes(value + "-" + i)))
                 .toList();
         lab.awaitAll(puts, "puts");
     }
 
     /** What the member serves when it leads: the first value in one half of the keys, the other in the other. */
-    private static void read(Lab lab, Team team, String node, String first, String other) {
+    private static void read(TestContext lab, GroupFixture team, String node, String first, String other) {
         long term;
         do { // Somebody else may have led meanwhile.
             team.lead(node);
@@ -121,8 +121,8 @@ final class RaftSnapshotCases {
         lab.say("%s leads, and its %d keys have the right values", node, KEYS);
     }
 
-    private static void snapshotAllCrash(Lab lab) {
-        Team team = lab.group(3);
+    private static void snapshotAllCrash(TestContext lab) {
+        GroupFixture team = lab.group(3);
         write(lab, team, "known", 0);
         team.cutLogs(team.nodes(), team.agree(team.size()));
         for (int round = 0; round < lab.pick(1, 5); round++) {
@@ -135,8 +135,8 @@ final class RaftSnapshotCases {
         }
     }
 
-    private static void snapshotInit(Lab lab) {
-        Team team = lab.group(3);
+    private static void snapshotInit(TestContext lab) {
+        GroupFixture team = lab.group(3);
         byte[] key = team.key("init");
         StringBuilder expected = new StringBuilder();
         for (int i = 0; i < 11; i++) {
@@ -158,7 +158,7 @@ final class RaftSnapshotCases {
     }
 
     /** Recovery begins with a snapshot. */
-    static void ensureSnapshots(Team team) {
+    static void ensureSnapshots(GroupFixture team) {
         team.cutLogs(team.nodes(), 1);
     }
 }

@@ -1,19 +1,19 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Needs.Power.FAULTS;
-import static kvctl.cli.verify.harness.Needs.Power.KILLS;
+import static kvctl.cli.verify.harness.Requirements.Power.FAULTS;
+import static kvctl.cli.verify.harness.Requirements.Power.KILLS;
 
 import java.util.HashSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import kvctl.cli.verify.harness.Appends;
-import kvctl.cli.verify.harness.Lab;
-import kvctl.cli.verify.harness.Needs;
+import kvctl.cli.verify.harness.FaultHandle;
+import kvctl.cli.verify.harness.GroupFixture;
+import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
-import kvctl.cli.verify.harness.Team;
-import kvctl.cli.verify.harness.Trouble;
+import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 
@@ -32,42 +32,47 @@ public final class RsmCases {
 
     private static List<Scenario> cases() {
         return List.of(
-                real("Basic", Needs.of(3), "ten increments, one after the other", RsmCases::basic),
-                real("Concurrent", Needs.of(3), "50 increments at once", RsmCases::concurrent),
+                real("Basic", Requirements.of(3), "ten increments, one after the other", RsmCases::basic),
+                real("Concurrent", Requirements.of(3), "50 increments at once", RsmCases::concurrent),
                 real(
                         "LeaderFailure",
-                        Needs.of(3, FAULTS),
+                        Requirements.of(3, FAULTS),
                         "the next leader runs the next command",
                         RsmCases::leaderFailure),
                 real(
                         "LeaderPartition",
-                        Needs.of(3, FAULTS),
+                        Requirements.of(3, FAULTS),
                         "a leader that is cut off answers only when reconnected",
                         RsmCases::leaderPartition),
                 real(
                         "RestartReplay",
-                        Needs.of(3, KILLS),
+                        Requirements.of(3, KILLS),
                         "100 increments, kill -9 all nodes: the next gives 101",
                         RsmCases::restartReplay),
-                real("Shutdown", Needs.of(3, KILLS), "100 commands end when all nodes are killed", RsmCases::shutdown),
+                real(
+                        "Shutdown",
+                        Requirements.of(3, KILLS),
+                        "100 commands end when all nodes are killed",
+                        RsmCases::shutdown),
                 real(
                         "RestartSubmit",
-                        Needs.of(3, KILLS),
+                        Requirements.of(3, KILLS),
                         "kill -9 all nodes: old and new commands are not mixed up",
                         RsmCases::restartSubmit),
-                real("Snapshot", Needs.of(3, KILLS), "like RestartReplay, with a snapshot", RsmCases::snapshot));
+                real("Snapshot", Requirements.of(3, KILLS), "like RestartReplay, with a snapshot", RsmCases::snapshot));
     }
 
-    private static Scenario real(String name, Needs needs, String what, Scenario.Body body) {
+    private static Scenario real(String name, Requirements needs, String what, Scenario.Body body) {
         return Scenario.real(Suite.RSM, name, needs, what, body);
     }
 
-    private static void basic(Lab lab) {
-        Team team = lab.group(3);
+    private static void basic(TestContext lab) {
+        GroupFixture team = lab.group(3);
         byte[] key = team.key("counter");
         long version = 0;
         for (int i = 1; i <= 10; i++) {
-            Result result = lab.await(lab.client().casAsync(key, version, Lab.bytes(Integer.toString(i))), "cas");
+            Result result =
+                    lab.await(lab.client().casAsync(key, version, TestContext.bytes(Integer.toString(i))), "cas");
             lab.promise(result.done(), "increment " + i + " to find the one before", "version " + result.version());
             version = result.version();
         }
@@ -76,17 +81,17 @@ public final class RsmCases {
         team.agree(team.size());
     }
 
-    private static void concurrent(Lab lab) {
-        Team team = lab.group(3);
+    private static void concurrent(TestContext lab) {
+        GroupFixture team = lab.group(3);
         byte[] key = team.key("counter");
         increments(lab, key, 50);
         length(lab, key, 50);
         team.agree(team.size());
     }
 
-    private static void increments(Lab lab, byte[] key, int count) {
+    private static void increments(TestContext lab, byte[] key, int count) {
         List<CompletableFuture<Result>> all = IntStream.range(0, count)
-                .mapToObj(i -> lab.client().appendAsync(key, Lab.bytes("x")))
+                .mapToObj(i -> lab.client().appendAsync(key, TestContext.bytes("x")))
                 .toList();
         List<Long> versions = lab.awaitAll(all, count + " increments at once").stream()
                 .map(Result::version)
@@ -95,18 +100,18 @@ public final class RsmCases {
         lab.say("%d increments at once", count);
     }
 
-    private static void length(Lab lab, byte[] key, int expected) {
+    private static void length(TestContext lab, byte[] key, int expected) {
         String value = lab.get(key);
         int length = value == null ? 0 : value.length();
         lab.promise(length == expected, "a counter of " + expected, Integer.toString(length));
         lab.say("the counter is %d", length);
     }
 
-    private static void leaderFailure(Lab lab) {
-        Team team = lab.group(3);
+    private static void leaderFailure(TestContext lab) {
+        GroupFixture team = lab.group(3);
         byte[] key = team.key("counter");
         lab.append(key, "x");
-        Trouble cut = team.isolate(team.leader());
+        FaultHandle cut = team.isolate(team.leader());
         lab.append(key, "x");
         long ms = lab.msSince(cut.sinceNs());
         lab.took("next", ms);
@@ -116,11 +121,11 @@ public final class RsmCases {
         length(lab, key, 2);
     }
 
-    private static void leaderPartition(Lab lab) {
-        Team team = lab.group(3);
+    private static void leaderPartition(TestContext lab) {
+        GroupFixture team = lab.group(3);
         team.agree(team.size());
         String leader = team.leader();
-        Trouble cut = team.isolate(leader);
+        FaultHandle cut = team.isolate(leader);
         List<CompletableFuture<Result>> hundred = team.nothing(List.of(leader), MANY, PARTITION_MS, 20_000);
         long ended = hundred.stream().filter(CompletableFuture::isDone).count();
         lab.expect(ended == 0, "no answer within " + PARTITION_MS + " ms", ended + " of " + MANY + " answered");
@@ -130,14 +135,14 @@ public final class RsmCases {
         long left = hundred.stream().filter(each -> !each.isDone()).count();
         lab.expect(left == 0, "all commands to end soon after the cut is healed", left + " of " + MANY + " have not");
         long ms = lab.msSince(fromNs);
-        lab.say("all %d ended %d ms later, %d of them succeeded", MANY, ms, Lab.done(hundred));
+        lab.say("all %d ended %d ms later, %d of them succeeded", MANY, ms, TestContext.done(hundred));
         // In the suite they end at the server, here a client finds the leader, too.
         lab.within("end", ms, lab.bound(PARTITION_MS));
         team.agree(team.size());
     }
 
-    private static void restartReplay(Lab lab) {
-        Team team = lab.group(3);
+    private static void restartReplay(TestContext lab) {
+        GroupFixture team = lab.group(3);
         byte[] key = team.key("counter");
         increments(lab, key, MANY);
         RaftCases.restart(lab, team.nodes());
@@ -146,12 +151,12 @@ public final class RsmCases {
         length(lab, key, MANY + 1);
     }
 
-    private static void shutdown(Lab lab) {
-        Team team = lab.group(3);
+    private static void shutdown(TestContext lab) {
+        GroupFixture team = lab.group(3);
         KvClient client = lab.clientAt(team.leader(), 5_000);
         byte[] key = team.key("counter");
         List<CompletableFuture<Result>> hundred = IntStream.range(0, MANY)
-                .mapToObj(i -> client.appendAsync(key, Lab.bytes("x")))
+                .mapToObj(i -> client.appendAsync(key, TestContext.bytes("x")))
                 .toList();
         lab.kill(team.nodes());
         long fromNs = lab.nowNs();
@@ -159,7 +164,7 @@ public final class RsmCases {
         long left = hundred.stream().filter(each -> !each.isDone()).count();
         lab.expect(left == 0, "all commands to end after the kill", left + " of " + MANY + " have not");
         lab.within("end", lab.msSince(fromNs), lab.bound(SHUTDOWN_MS));
-        long done = Lab.done(hundred);
+        long done = TestContext.done(hundred);
         lab.say("all %d ended, %d of them succeeded", MANY, done);
         lab.start(team.nodes());
         team.leader();
@@ -169,8 +174,8 @@ public final class RsmCases {
         lab.say("the counter is %d", length);
     }
 
-    private static void restartSubmit(Lab lab) {
-        Team team = lab.group(3);
+    private static void restartSubmit(TestContext lab) {
+        GroupFixture team = lab.group(3);
         Appends load = new Appends(lab, 5, List.of(lab.client()), keys(team), 0, 0);
         load.start();
         load.more(MANY / 5);
@@ -181,12 +186,12 @@ public final class RsmCases {
         load.check();
     }
 
-    private static List<byte[]> keys(Team team) {
+    private static List<byte[]> keys(GroupFixture team) {
         return IntStream.range(0, 5).mapToObj(i -> team.key("client-" + i)).toList();
     }
 
-    private static void snapshot(Lab lab) {
-        Team team = lab.group(3);
+    private static void snapshot(TestContext lab) {
+        GroupFixture team = lab.group(3);
         byte[] key = team.key("counter");
         increments(lab, key, MANY);
         team.cutLogs(team.nodes(), team.agree(team.size()));

@@ -1,7 +1,7 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Needs.Power.KILLS;
-import static kvctl.cli.verify.harness.Needs.Power.MOVES;
+import static kvctl.cli.verify.harness.Requirements.Power.KILLS;
+import static kvctl.cli.verify.harness.Requirements.Power.MOVES;
 
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -12,11 +12,11 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import kvctl.cli.verify.harness.Lab;
-import kvctl.cli.verify.harness.Needs;
+import kvctl.cli.verify.harness.GroupFixture;
+import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
-import kvctl.cli.verify.harness.Team;
+import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.KvClient;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
@@ -30,22 +30,22 @@ public final class ShardControllerCases {
     private static final long NEW_LEADER_MS = 3_000;
     private static final long ADMINISTRATORS_MS = 120_000;
 
-    private final Lab lab;
+    private final TestContext lab;
     private final List<Configuration> seen = new ArrayList<>();
     private final Set<String> groups = new TreeSet<>();
     private final boolean equalWeights;
 
-    private ShardControllerCases(Lab lab) {
+    private ShardControllerCases(TestContext lab) {
         this.lab = lab;
         Configuration now = lab.controller().configuration(0);
         now.groups().forEach(group -> groups.add(group.name()));
         equalWeights = now.groups().stream().allMatch(group -> group.weight() == 1);
         seen.add(now);
-        lab.say("configuration %d: groups %s", now.number(), Team.list(groups));
+        lab.say("configuration %d: groups %s", now.number(), GroupFixture.list(groups));
     }
 
     static List<Scenario> all() {
-        Needs needs = Needs.of(3, KILLS, MOVES);
+        Requirements needs = Requirements.of(3, KILLS, MOVES);
         return Scenario.part(
                 "5A",
                 List.of(
@@ -87,7 +87,7 @@ public final class ShardControllerCases {
     }
 
     private static String name(String word) {
-        return Lab.GROUP + word;
+        return TestContext.GROUP + word;
     }
 
     /** On three nodes in a row, others for each word. */
@@ -103,13 +103,13 @@ public final class ShardControllerCases {
     private Configuration join(String... words) {
         Stream.of(words).forEach(word -> groups.add(name(word)));
         return changed(
-                "join " + Team.list(names(words)),
+                "join " + GroupFixture.list(names(words)),
                 new Change.Join(Stream.of(words).map(this::group).toList()));
     }
 
     private Configuration leave(String... words) {
         names(words).forEach(groups::remove);
-        return changed("leave " + Team.list(names(words)), new Change.Leave(names(words)));
+        return changed("leave " + GroupFixture.list(names(words)), new Change.Leave(names(words)));
     }
 
     private static List<String> names(String... words) {
@@ -138,7 +138,7 @@ public final class ShardControllerCases {
     private void check(Configuration made) {
         Set<String> names = new TreeSet<>();
         made.groups().forEach(group -> names.add(group.name()));
-        lab.promise(names.equals(groups), "the groups " + Team.list(groups), Team.list(names));
+        lab.promise(names.equals(groups), "the groups " + GroupFixture.list(groups), GroupFixture.list(names));
         List<Integer> shares = shares(made);
         int sum = shares.stream().mapToInt(each -> each).sum();
         lab.promise(sum == made.shardGroups().length, "every shard in an existing group", sum + " of them");

@@ -1,8 +1,8 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Needs.Power.FAULTS;
-import static kvctl.cli.verify.harness.Needs.Power.KILLS;
-import static kvctl.cli.verify.harness.Needs.Power.MOVES;
+import static kvctl.cli.verify.harness.Requirements.Power.FAULTS;
+import static kvctl.cli.verify.harness.Requirements.Power.KILLS;
+import static kvctl.cli.verify.harness.Requirements.Power.MOVES;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -11,14 +11,14 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import kvctl.cli.verify.harness.Appends;
-import kvctl.cli.verify.harness.Lab;
-import kvctl.cli.verify.harness.Needs;
+import kvctl.cli.verify.harness.FaultHandle;
 import kvctl.cli.verify.harness.RandomKeys;
+import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
+import kvctl.cli.verify.harness.ShardKvFixture;
 import kvctl.cli.verify.harness.Skipped;
 import kvctl.cli.verify.harness.Suite;
-import kvctl.cli.verify.harness.Trio;
-import kvctl.cli.verify.harness.Trouble;
+import kvctl.cli.verify.harness.TestContext;
 import kvctl.cli.verify.workload.CheckLoad;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
@@ -35,10 +35,10 @@ public final class ShardKvCases {
     /** The suite sleeps so long before it kills who left. */
     private static final long LEFT_MS = 1_000;
 
-    private final Lab lab;
-    private final Trio trio;
+    private final TestContext lab;
+    private final ShardKvFixture trio;
 
-    private ShardKvCases(Lab lab, Trio trio) {
+    private ShardKvCases(TestContext lab, ShardKvFixture trio) {
         this.lab = lab;
         this.trio = trio;
     }
@@ -52,7 +52,7 @@ public final class ShardKvCases {
     }
 
     private static List<Scenario> reliable() {
-        Needs moves = Needs.of(3, KILLS, MOVES);
+        Requirements moves = Requirements.of(3, KILLS, MOVES);
         return List.of(
                 apart(
                         "StaticShards",
@@ -73,7 +73,7 @@ public final class ShardKvCases {
                         "MissChange",
                         moves,
                         "a node of each group is down while groups join and leave",
-                        lab -> new ShardKvCases(lab, Trio.together(lab)).missChange()),
+                        lab -> new ShardKvCases(lab, ShardKvFixture.together(lab)).missChange()),
                 apart(
                         "Concurrent1",
                         moves,
@@ -92,7 +92,7 @@ public final class ShardKvCases {
     }
 
     private static List<Scenario> unreliable() {
-        Needs unreliable = Needs.of(3, FAULTS, KILLS, MOVES);
+        Requirements unreliable = Requirements.of(3, FAULTS, KILLS, MOVES);
         return List.of(
                 apart(
                         "Unreliable1",
@@ -112,8 +112,8 @@ public final class ShardKvCases {
     }
 
     private static List<Scenario> challenges() {
-        Needs moves = Needs.of(3, KILLS, MOVES);
-        Needs unreliable = Needs.of(3, FAULTS, KILLS, MOVES);
+        Requirements moves = Requirements.of(3, KILLS, MOVES);
+        Requirements unreliable = Requirements.of(3, FAULTS, KILLS, MOVES);
         return List.of(
                 apart(
                         "Challenge1Delete",
@@ -132,13 +132,13 @@ public final class ShardKvCases {
                         cases -> cases.challenge2Partial()));
     }
 
-    private static Scenario real(String name, Needs needs, String what, Scenario.Body body) {
+    private static Scenario real(String name, Requirements needs, String what, Scenario.Body body) {
         return Scenario.real(Suite.SHARDKV, name, needs, what, body);
     }
 
     /** With groups that can be killed without an end of others. */
-    private static Scenario apart(String name, Needs needs, String what, Consumer<ShardKvCases> body) {
-        return real(name, needs, what, lab -> body.accept(new ShardKvCases(lab, Trio.apart(lab))));
+    private static Scenario apart(String name, Requirements needs, String what, Consumer<ShardKvCases> body) {
+        return real(name, needs, what, lab -> body.accept(new ShardKvCases(lab, ShardKvFixture.apart(lab))));
     }
 
     private void staticShards() {
@@ -149,11 +149,11 @@ public final class ShardKvCases {
         trio.kill(1);
         KvClient patient = lab.client(lab.lenient(3 * GET_MS)); // Some wait for a start.
         List<CompletableFuture<Result>> gets = trio.keys().stream()
-                .map(key -> patient.getAsync(Lab.bytes(key)))
+                .map(key -> patient.getAsync(TestContext.bytes(key)))
                 .toList();
-        lab.until(() -> Lab.done(gets) >= KEYS / 2, lab.lenient(GET_MS));
+        lab.until(() -> TestContext.done(gets) >= KEYS / 2, lab.lenient(GET_MS));
         lab.sleep(lab.pick(1_000, 2_000));
-        long done = Lab.done(gets);
+        long done = TestContext.done(gets);
         lab.promise(
                 done == KEYS / 2,
                 KEYS / 2 + " of " + KEYS + " gets to succeed without the group that was killed",
@@ -270,14 +270,14 @@ public final class ShardKvCases {
     }
 
     private void unreliable(Runnable body) {
-        Trouble net = trio.unreliable();
+        FaultHandle net = trio.unreliable();
         body.run();
         net.heal();
     }
 
     private void unreliable3() {
         trio.join(0);
-        Trouble net = trio.unreliable();
+        FaultHandle net = trio.unreliable();
         RandomKeys load = new RandomKeys(
                 lab,
                 trio.clients(),
@@ -346,10 +346,10 @@ public final class ShardKvCases {
         moved = moved.subList(0, moved.size() / 2);
         trio.put(moved, KEYS, 5);
         for (int shard : moved) {
-            lab.controller().move(shard, Trio.name(1));
+            lab.controller().move(shard, ShardKvFixture.name(1));
             lab.controller().settle();
         }
-        Trouble net = trio.unreliable();
+        FaultHandle net = trio.unreliable();
         trio.kill(0);
         trio.leave(0);
         lab.sleep(lab.pick(300, 1_000));
@@ -367,7 +367,7 @@ public final class ShardKvCases {
         trio.join(0, 1, 2);
         trio.put(trio.shards(2), KEYS, 5);
         trio.put(trio.shards(1), KEYS, 5);
-        Trouble net = trio.unreliable();
+        FaultHandle net = trio.unreliable();
         trio.kill(0);
         List<Integer> coming = new ArrayList<>(trio.shards(2));
         int from = trio.id(2);

@@ -8,14 +8,14 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Supplier;
 import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.Stop;
+import kvctl.cli.core.shell.StopSignal;
 import kvctl.cli.core.syntax.Words;
-import kvctl.cli.verify.harness.CaseNotes;
+import kvctl.cli.verify.harness.CaseLog;
 import kvctl.cli.verify.harness.Failed;
-import kvctl.cli.verify.harness.Lab;
-import kvctl.cli.verify.harness.Needs;
+import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
-import kvctl.cli.verify.workload.Subject;
+import kvctl.cli.verify.harness.TestContext;
+import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.cluster.FaultSpec;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.Fault;
@@ -52,7 +52,7 @@ public final class VerifyCommand implements Callable<Integer> {
     private static final long STEP_MS = 50;
 
     private final Shell shell;
-    private final Supplier<Subject> subject;
+    private final Supplier<SystemUnderTest> subject;
 
     @Parameters(
             arity = "0..*",
@@ -79,7 +79,7 @@ public final class VerifyCommand implements Callable<Integer> {
     private double patience;
 
     /** @param subject opens the cluster */
-    public VerifyCommand(Shell shell, Supplier<Subject> subject) {
+    public VerifyCommand(Shell shell, Supplier<SystemUnderTest> subject) {
         this.shell = shell;
         this.subject = subject;
     }
@@ -94,8 +94,8 @@ public final class VerifyCommand implements Callable<Integer> {
         if (!(patience > 0 && patience <= 1_000)) {
             throw UserException.usage("--patience must be more than 0 and at most 1000, not " + patience + ".", null);
         }
-        try (Stop stop = new Stop(shell);
-                Subject cluster = subject.get()) {
+        try (StopSignal stop = new StopSignal(shell);
+                SystemUnderTest cluster = subject.get()) {
             requireSound(shell, "'verify'");
             requireNames(cluster.map());
             try (VerifyReport report = new VerifyReport(shell)) {
@@ -104,16 +104,16 @@ public final class VerifyCommand implements Callable<Integer> {
         }
     }
 
-    private int run(List<Scenario> chosen, Subject cluster, VerifyReport report, Stop stop) {
+    private int run(List<Scenario> chosen, SystemUnderTest cluster, VerifyReport report, StopSignal stop) {
         long drawn = seed == null ? ThreadLocalRandom.current().nextInt(SEEDS) : seed;
-        CaseNotes journal = new CaseNotes(report::step, System::nanoTime);
-        Lab lab = new Lab(
+        CaseLog journal = new CaseLog(report::step, System::nanoTime);
+        TestContext lab = new TestContext(
                 cluster.running(),
                 journal,
-                new Lab.Options(System.currentTimeMillis(), drawn, full, patience),
+                new TestContext.Options(System.currentTimeMillis(), drawn, full, patience),
                 stop::isAsked);
         try {
-            Needs.Stage stage = stage(cluster, lab);
+            Requirements.Stage stage = stage(cluster, lab);
             report.say(header(cluster.map(), drawn));
             CatalogueRun run = begun(shell, lab, journal, report, stop);
             run.run(chosen, stage);
@@ -125,7 +125,7 @@ public final class VerifyCommand implements Callable<Integer> {
     }
 
     /** Takes the cluster. */
-    static CatalogueRun begun(Shell shell, Lab lab, CaseNotes journal, Audience report, Stop stop) {
+    static CatalogueRun begun(Shell shell, TestContext lab, CaseLog journal, RunListener report, StopSignal stop) {
         try {
             return new CatalogueRun(shell, lab, journal, report, stop);
         } catch (Failed e) {
@@ -166,7 +166,7 @@ public final class VerifyCommand implements Callable<Integer> {
     /** A group of ours would be taken for one that joins. */
     private static void requireNames(ShardMap map) {
         for (ShardMap.Group group : map.dataGroups()) {
-            if (group.name().startsWith(Lab.GROUP)) {
+            if (group.name().startsWith(TestContext.GROUP)) {
                 throw new UserException(
                         ExitCode.CONFLICT,
                         "There is a group '" + group.name() + "', probably left by a 'verify' that was killed.",
@@ -175,8 +175,8 @@ public final class VerifyCommand implements Callable<Integer> {
         }
     }
 
-    static Needs.Stage stage(Subject cluster, Lab lab) {
-        Set<Needs.Power> powers = EnumSet.noneOf(Needs.Power.class);
+    static Requirements.Stage stage(SystemUnderTest cluster, TestContext lab) {
+        Set<Requirements.Power> powers = EnumSet.noneOf(Requirements.Power.class);
         List<String> nodes = lab.nodes();
         if (nodes.size() > 1) {
             Fault probe = new Fault.Delay(lab.id(nodes.get(0)), lab.id(nodes.get(1)), 1, 0);
@@ -184,17 +184,17 @@ public final class VerifyCommand implements Callable<Integer> {
                 lab.cluster()
                         .make(new FaultSpec("delay " + nodes.get(0) + ">" + nodes.get(1) + " 1ms", List.of(probe)), 0)
                         .heal();
-                powers.add(Needs.Power.FAULTS);
+                powers.add(Requirements.Power.FAULTS);
             } catch (UserException e) {
                 // They obey none.
             }
         }
         if (cluster.isHere()) {
-            powers.add(Needs.Power.KILLS);
+            powers.add(Requirements.Power.KILLS);
         }
         if (!cluster.map().steering().paused()) {
-            powers.add(Needs.Power.MOVES);
+            powers.add(Requirements.Power.MOVES);
         }
-        return new Needs.Stage(nodes.size(), powers);
+        return new Requirements.Stage(nodes.size(), powers);
     }
 }

@@ -7,10 +7,10 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Ink;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.verify.harness.CaseOutcome;
@@ -22,7 +22,7 @@ import kvctl.text.Durations;
  * Tells what is done and what came of it. On a terminal the result is a text: each step as it is done, and a line for
  * each case. In a pipe, or if a format is asked for, it is rows, and the steps go to standard error.
  */
-public final class VerifyReport implements Audience, AutoCloseable {
+public final class VerifyReport implements RunListener, AutoCloseable {
     /** Longer names have a line of their own. */
     private static final int NAME_MOST = 28;
 
@@ -59,7 +59,7 @@ public final class VerifyReport implements Audience, AutoCloseable {
     public void begin(Scenario scenario) {
         if (rows == null && !shell.settings().quiet()) {
             line("");
-            line(console.paint(Ink.BOLD, scenario.fullName()) + "  " + scenario.what());
+            line(console.paint(Color.BOLD, scenario.fullName()) + "  " + scenario.what());
         } else {
             shell.note(scenario.fullName() + "  " + scenario.what());
         }
@@ -70,7 +70,7 @@ public final class VerifyReport implements Audience, AutoCloseable {
             shell.note(step);
         } else if (!shell.settings().quiet()) {
             int at = step.indexOf(" s  ") + 4;
-            line(console.paint(Ink.DIM, step.substring(0, at)) + step.substring(at));
+            line(console.paint(Color.DIM, step.substring(0, at)) + step.substring(at));
         }
     }
 
@@ -100,10 +100,10 @@ public final class VerifyReport implements Audience, AutoCloseable {
     }
 
     private void lines(CaseOutcome outcome) {
-        Ink ink = switch (outcome.kind()) {
-            case PASS -> Ink.GREEN;
-            case FAIL -> Ink.RED;
-            case SKIP -> Ink.YELLOW;
+        Color ink = switch (outcome.kind()) {
+            case PASS -> Color.GREEN;
+            case FAIL -> Color.RED;
+            case SKIP -> Color.YELLOW;
         };
         String figures = outcome.figures().text();
         String behind = outcome.reason() != null ? outcome.reason() : figures;

@@ -20,28 +20,28 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The file of a backup: what is in it comes out, and damage anywhere is named. */
 final class BackupFileTest {
-    private static final List<Part> PARTS = List.of(
-            new Part.Head("demo", "0.2.0", 1_798_000_000_000L, 2),
-            new Part.Shard(0, 7),
+    private static final List<BackupBlock> PARTS = List.of(
+            new BackupBlock.Head("demo", "0.2.0", 1_798_000_000_000L, 2),
+            new BackupBlock.Shard(0, 7),
             rows("lost", 3),
-            new Part.Shard(0, 9), // The node was lost, and the shard begins again.
+            new BackupBlock.Shard(0, 9), // The node was lost, and the shard begins again.
             rows("a", 4),
             rows("b", 9),
-            new Part.Shard(1, 2),
+            new BackupBlock.Shard(1, 2),
             rows("c", 1));
 
     @TempDir
     Path temp;
 
-    private static Part.Rows rows(String key, long version) {
-        return new Part.Rows(
+    private static BackupBlock.Rows rows(String key, long version) {
+        return new BackupBlock.Rows(
                 List.of(new Response.Row(key.getBytes(UTF_8), ("value of " + key).getBytes(UTF_8), version)));
     }
 
     private static byte[] whole() throws IOException {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         BackupWriter writer = new BackupWriter(out);
-        for (Part part : PARTS) {
+        for (BackupBlock part : PARTS) {
             writer.write(part);
         }
         writer.end();
@@ -52,13 +52,13 @@ final class BackupFileTest {
         return Files.write(temp.resolve("x.backup"), bytes);
     }
 
-    private Content check(byte[] bytes) throws IOException {
-        return Content.check(file(bytes), "x.backup");
+    private BackupSummary check(byte[] bytes) throws IOException {
+        return BackupSummary.check(file(bytes), "x.backup");
     }
 
     @Test
     void whatCountsComesOut() throws IOException {
-        Content content = check(whole());
+        BackupSummary content = check(whole());
         assertThat(content.keys()).isEqualTo(3);
         assertThat(content.version()).isEqualTo(9);
         List<String> found = new ArrayList<>();
@@ -69,11 +69,14 @@ final class BackupFileTest {
     @Test
     void onlyRowsWithAnEndNeedANewRelease() throws Exception {
         byte[] key = {'k'};
-        byte[] plain = new Part.Rows(List.of(new Response.Row(key, key, 7))).toBytes(0);
-        assertThat(Arrays.copyOfRange(plain, Part.HEADER_BYTES, plain.length)).containsExactly(3, 1, 'k', 1, 'k', 7);
-        byte[] ending =
-                new Part.Rows(List.of(new Response.Row(key, key, 7), new Response.Row(key, key, 8, 30_000))).toBytes(0);
-        Part.Rows read = (Part.Rows) Part.read(Arrays.copyOfRange(ending, Part.HEADER_BYTES, ending.length));
+        byte[] plain = new BackupBlock.Rows(List.of(new Response.Row(key, key, 7))).toBytes(0);
+        assertThat(Arrays.copyOfRange(plain, BackupBlock.HEADER_BYTES, plain.length))
+                .containsExactly(3, 1, 'k', 1, 'k', 7);
+        byte[] ending = new BackupBlock.Rows(
+                        List.of(new Response.Row(key, key, 7), new Response.Row(key, key, 8, 30_000)))
+                .toBytes(0);
+        BackupBlock.Rows read = (BackupBlock.Rows)
+                BackupBlock.read(Arrays.copyOfRange(ending, BackupBlock.HEADER_BYTES, ending.length));
         assertThat(read.rows()).extracting(Response.Row::ttlMs).containsExactly(0L, 30_000L);
     }
 
@@ -109,7 +112,7 @@ final class BackupFileTest {
     @Test
     void partsInAnotherOrderAreDamage() throws IOException {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
-        out.write(Part.MAGIC);
+        out.write(BackupBlock.MAGIC);
         out.write(PARTS.get(0).toBytes(0));
         out.write(PARTS.get(2).toBytes(2));
         assertThatThrownBy(() -> check(out.toByteArray())).hasMessageContaining("damaged in part 1");
@@ -125,7 +128,7 @@ final class BackupFileTest {
         try (BackupWriter writer = BackupWriter.to(file)) {
             writer.end();
         }
-        assertThat(Content.check(file, "old").keys()).isZero();
+        assertThat(BackupSummary.check(file, "old").keys()).isZero();
         try (Stream<Path> files = Files.list(temp)) {
             assertThat(files).containsExactly(file);
         }
@@ -133,10 +136,10 @@ final class BackupFileTest {
 
     /** Where each part ends, the last one too. */
     private static long[] ends() {
-        List<Part> all = new ArrayList<>(PARTS);
-        all.add(new Part.End());
+        List<BackupBlock> all = new ArrayList<>(PARTS);
+        all.add(new BackupBlock.End());
         long[] ends = new long[all.size()];
-        long at = Part.MAGIC.length;
+        long at = BackupBlock.MAGIC.length;
         for (int i = 0; i < ends.length; i++) {
             at += all.get(i).toBytes(i).length;
             ends[i] = at;
@@ -149,6 +152,6 @@ final class BackupFileTest {
         while (at >= ends[part]) {
             part++;
         }
-        return at < Part.MAGIC.length ? -1 : part;
+        return at < BackupBlock.MAGIC.length ? -1 : part;
     }
 }

@@ -9,7 +9,7 @@ import kvctl.cli.TestConsole;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Recorded;
+import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
 import kvctl.text.UserException;
 import org.junit.jupiter.api.Test;
@@ -26,8 +26,8 @@ final class LocalProcessesTest {
         kv.env.put("KVCTL_HOME", home.toString());
         ClusterDir dir = ClusterDir.of(home, "demo");
         Topology topology = Topology.defaults("demo", 1, 1, 7101);
-        Recorded.write(dir, topology);
-        dir.write(Recorded.endpoints(topology, 1));
+        StoredTopology.write(dir, topology);
+        dir.write(StoredTopology.endpoints(topology, 1));
         Files.createDirectory(dir.root().resolve("lock"));
         try (Shell shell = new Shell(kv.console(), Settings.of(kv.env).withCluster("demo"))) {
             assertThatThrownBy(() -> new LocalProcesses(shell).kill(List.of("n1")))

@@ -13,7 +13,7 @@ import java.util.List;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.process.Leftover;
+import kvctl.cluster.process.OrphanProcess;
 import kvctl.node.topology.Topology;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class UpPlanTest {
-    private static final UpPlan.Wish NOTHING = new UpPlan.Wish(null, null, null, null, null, null);
+    private static final UpPlan.UpRequest NOTHING = new UpPlan.UpRequest(null, null, null, null, null, null);
 
     @TempDir
     Path home;
@@ -37,15 +37,15 @@ class UpPlanTest {
 
     @Test
     void aClusterThatWasUpKeepsItsPorts() throws IOException {
-        UpPlan first = UpPlan.of(home, new UpPlan.Wish(null, null, 2, 1, 7300, null));
+        UpPlan first = UpPlan.of(home, new UpPlan.UpRequest(null, null, 2, 1, 7300, null));
         first.record(Launch.PLAIN);
         UpPlan again = UpPlan.of(home, NOTHING);
         assertThat(again.known()).isTrue();
         assertThat(again.topology()).isEqualTo(first.topology());
-        UpPlan sameShape = UpPlan.of(home, new UpPlan.Wish(null, null, 2, null, null, null));
+        UpPlan sameShape = UpPlan.of(home, new UpPlan.UpRequest(null, null, 2, null, null, null));
         assertThat(sameShape.topology().nodes().get(1).port()).isEqualTo(7301);
         assertThat(sameShape.sameAsRecorded()).isTrue();
-        UpPlan moved = UpPlan.of(home, new UpPlan.Wish(null, null, null, null, 7400, null));
+        UpPlan moved = UpPlan.of(home, new UpPlan.UpRequest(null, null, null, null, 7400, null));
         assertThat(moved.topology().nodes().get(1).port()).isEqualTo(7401);
         assertThat(moved.sameAsRecorded()).isFalse();
     }
@@ -53,11 +53,11 @@ class UpPlanTest {
     @Test
     void dataOfOtherMembersIsNotUsedForANewShape() throws IOException {
         UpPlan.of(home, NOTHING).record(Launch.PLAIN);
-        assertThatThrownBy(() -> UpPlan.of(home, new UpPlan.Wish(null, null, 5, null, null, null)))
+        assertThatThrownBy(() -> UpPlan.of(home, new UpPlan.UpRequest(null, null, 5, null, null, null)))
                 .hasMessageContaining(
                         "Cluster 'demo' was created with different nodes (n1, n2, n3; now n1, n2, n3, " + "n4, n5)")
                 .satisfies(UpPlanTest::isConfig);
-        assertThat(UpPlan.of(home, new UpPlan.Wish(null, "other", 5, null, null, null))
+        assertThat(UpPlan.of(home, new UpPlan.UpRequest(null, "other", 5, null, null, null))
                         .known())
                 .isFalse();
     }
@@ -68,7 +68,7 @@ class UpPlanTest {
         String three =
                 "cluster: lab\nnodes: {a: {port: 7201}, b: {port: 7202}, c: {port: 7203}}\ngroups: {g: [a, b, c]}\n";
         Path file = Files.writeString(home.resolve("my lab.yaml"), three);
-        UpPlan.Wish wish = new UpPlan.Wish(file, null, null, null, null, null);
+        UpPlan.UpRequest wish = new UpPlan.UpRequest(file, null, null, null, null, null);
         UpPlan first = UpPlan.of(home, wish);
         first.record(Launch.PLAIN);
         Files.writeString(file, three.replace("}}", "}, d: {port: 7204}}"));
@@ -88,7 +88,7 @@ class UpPlanTest {
         assertThat(hint(wish))
                 .startsWith("it keeps running unchanged: kvctl -c lab status")
                 .contains("so first stop the old one, which keeps its data: kvctl cluster down lab");
-        assertThat(hint(new UpPlan.Wish(null, "lab", 4, null, null, null)))
+        assertThat(hint(new UpPlan.UpRequest(null, "lab", 4, null, null, null)))
                 .contains("kvctl cluster up --name lab2 --nodes 4 --groups 1 --base-port 7204 ");
     }
 
@@ -97,7 +97,7 @@ class UpPlanTest {
     void aClusterWhoseNodesCameAndWentStartsFromItsFile() throws IOException {
         String two = "cluster: lab\nnodes: {a: {port: 7201}, b: {port: 7202}}\ngroups: {g: [a, b]}\n";
         Path file = Files.writeString(home.resolve("lab.yaml"), two);
-        UpPlan.Wish wish = new UpPlan.Wish(file, null, null, null, null, null);
+        UpPlan.UpRequest wish = new UpPlan.UpRequest(file, null, null, null, null, null);
         UpPlan first = UpPlan.of(home, wish);
         Topology grown =
                 first.topology().adding(3, "c", "127.0.0.1", 7203).removing(1).adding(4, "a", "127.0.0.1", 7204);
@@ -116,17 +116,17 @@ class UpPlanTest {
                 .containsExactly("127.0.0.1:7402", "127.0.0.1:7203");
     }
 
-    private String hint(UpPlan.Wish wish) {
+    private String hint(UpPlan.UpRequest wish) {
         return assertThrows(UserException.class, () -> UpPlan.of(home, wish)).hint();
     }
 
     @Test
     void withoutAnyWishItIsTheCurrentClusterIfThereIsOne() throws IOException {
-        UpPlan.of(home, new UpPlan.Wish(null, "lab", 2, 1, 7300, null)).record(Launch.PLAIN);
+        UpPlan.of(home, new UpPlan.UpRequest(null, "lab", 2, 1, 7300, null)).record(Launch.PLAIN);
         UpPlan again = UpPlan.of(home, NOTHING);
         assertThat(again.dir().name()).isEqualTo("lab");
         assertThat(again.known()).isTrue();
-        assertThat(UpPlan.of(home, new UpPlan.Wish(null, null, 3, null, null, null))
+        assertThat(UpPlan.of(home, new UpPlan.UpRequest(null, null, 3, null, null, null))
                         .dir()
                         .name())
                 .isEqualTo("demo");
@@ -136,14 +136,14 @@ class UpPlanTest {
     void theFilesNameHoldsUnlessAnotherIsGiven() throws IOException {
         Path file = Files.writeString(
                 home.resolve("t.yaml"), "cluster: filed\nnodes: {a: {port: 7201}}\ngroups: {g: [a]}\n");
-        assertThat(UpPlan.of(home, new UpPlan.Wish(file, null, null, null, null, null))
+        assertThat(UpPlan.of(home, new UpPlan.UpRequest(file, null, null, null, null, null))
                         .dir()
                         .name())
                 .isEqualTo("filed");
-        UpPlan named = UpPlan.of(home, new UpPlan.Wish(file, "mine", null, null, null, null));
+        UpPlan named = UpPlan.of(home, new UpPlan.UpRequest(file, "mine", null, null, null, null));
         assertThat(named.dir().name()).isEqualTo("mine");
         assertThat(named.topology().cluster()).isEqualTo("mine");
-        assertThatThrownBy(() -> UpPlan.of(home, new UpPlan.Wish(file, null, 3, null, null, null)))
+        assertThatThrownBy(() -> UpPlan.of(home, new UpPlan.UpRequest(file, null, 3, null, null, null)))
                 .satisfies(e -> assertThat(((UserException) e).code()).isEqualTo(ExitCode.USAGE));
     }
 
@@ -151,7 +151,7 @@ class UpPlanTest {
     void mistakesInTheFileAreAllToldAtOnce() throws IOException {
         Path file = Files.writeString(
                 home.resolve("t.yaml"), "cluster: x\nnodez: {}\nnodes: {a: {prot: 1}}\ngroups: {g: [a]}\n");
-        assertThatThrownBy(() -> UpPlan.of(home, new UpPlan.Wish(file, null, null, null, null, null)))
+        assertThatThrownBy(() -> UpPlan.of(home, new UpPlan.UpRequest(file, null, null, null, null, null)))
                 .hasMessageContaining("nodez")
                 .hasMessageContaining("prot")
                 .satisfies(UpPlanTest::isConfig);
@@ -160,7 +160,7 @@ class UpPlanTest {
     @Test
     void aPortInUseNamesItsHolder() throws IOException {
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
-            UpPlan plan = UpPlan.of(home, new UpPlan.Wish(null, null, 1, 1, socket.getLocalPort(), null));
+            UpPlan plan = UpPlan.of(home, new UpPlan.UpRequest(null, null, 1, 1, socket.getLocalPort(), null));
             assertThatThrownBy(() -> plan.checkFree(Launch.PLAIN))
                     .hasMessage(
                             "Port %d for n1 is in use by pid %d (java).",
@@ -175,7 +175,7 @@ class UpPlanTest {
             Path file = Files.writeString(
                     home.resolve("t.yaml"),
                     "cluster: x\nnodes: {a: {port: 7201, host: " + host + "}}\ngroups: {g: [a]}\n");
-            UpPlan plan = UpPlan.of(home, new UpPlan.Wish(file, null, null, null, null, null));
+            UpPlan plan = UpPlan.of(home, new UpPlan.UpRequest(file, null, null, null, null, null));
             assertThatThrownBy(() -> plan.checkFree(Launch.PLAIN))
                     .hasMessageContaining(host + ":7201")
                     .satisfies(UpPlanTest::isConfig);
@@ -187,10 +187,10 @@ class UpPlanTest {
         String[] command = {
             "/usr/bin/java", "-Xmx1", "-jar", "/x/kvctl", "node", "run", "--node", "a b", "--data", "/d/x y"
         };
-        assertThat(Leftover.dataDir(command)).contains(Path.of("/d/x y"));
-        assertThat(Leftover.dataDir(new String[] {"vi", "node", "--data", "/d"}))
+        assertThat(OrphanProcess.dataDir(command)).contains(Path.of("/d/x y"));
+        assertThat(OrphanProcess.dataDir(new String[] {"vi", "node", "--data", "/d"}))
                 .isEmpty();
-        assertThat(Leftover.dataDir(new String[] {"kvctl", "node", "run", "--data"}))
+        assertThat(OrphanProcess.dataDir(new String[] {"kvctl", "node", "run", "--data"}))
                 .isEmpty();
     }
 

@@ -11,7 +11,7 @@ import kvctl.cli.TestConsole;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.local.Recorded;
+import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
 import kvctl.text.ExitCode;
 import org.junit.jupiter.api.BeforeEach;
@@ -57,8 +57,8 @@ class ExportCommandTest {
                     """.formatted(port));
             Topology now = made.removing(2).adding(3, "n3", "127.0.0.1", 2);
             ClusterDir dir = ClusterDir.of(home, "fake");
-            Recorded.write(dir, now);
-            dir.write(Recorded.endpoints(now, 1));
+            StoredTopology.write(dir, now);
+            dir.write(StoredTopology.endpoints(now, 1));
 
             Topology stopped = export("--hosts", "solo=db1,n3=db3");
             assertThat(kv.err()).contains("Cluster 'fake' does not respond, so the files contain its original groups");

@@ -167,10 +167,11 @@ final class ConfigFileImportTest extends ImportFixture {
 
     /** Returns null if the text is rejected. */
     private static Map<?, ?> readWithImport(String text) throws IOException {
-        Form.Choice choice = Form.Choice.of("properties", null, "x");
+        FormatDetector.Choice choice = FormatDetector.Choice.of("properties", null, "x");
         Map<String, String> read = new HashMap<>();
         try {
-            Entries entries = Form.read(new Letters("x", new StringReader(text)), choice, new HashSet<>());
+            Entries entries =
+                    FormatDetector.read(new SourceReader("x", new StringReader(text)), choice, new HashSet<>());
             for (Entry each = entries.next(); each != null; each = entries.next()) {
                 read.put(new String(each.key(), UTF_8), new String(each.value(), UTF_8));
             }

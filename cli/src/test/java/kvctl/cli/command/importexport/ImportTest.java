@@ -529,11 +529,13 @@ final class ImportTest extends AtFakeNode {
             for (int i = random.nextInt(20); i >= 0; i--) {
                 text.append(pieces[random.nextInt(pieces.length)]);
             }
-            String format = random.nextInt(3) > 0 ? null : Form.FORMATS.get(random.nextInt(Form.FORMATS.size()));
-            Form.Choice choice = Form.Choice.of(format, null, "x");
+            String format = random.nextInt(3) > 0
+                    ? null
+                    : FormatDetector.FORMATS.get(random.nextInt(FormatDetector.FORMATS.size()));
+            FormatDetector.Choice choice = FormatDetector.Choice.of(format, null, "x");
             try {
-                Entries entries =
-                        Form.read(new Letters("x", new StringReader(text.toString())), choice, new HashSet<>());
+                Entries entries = FormatDetector.read(
+                        new SourceReader("x", new StringReader(text.toString())), choice, new HashSet<>());
                 while (entries.next() != null) {
                     read++;
                 }

@@ -7,7 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import kvctl.cli.AtFakeNode;
 import kvctl.cli.core.options.ResultFile;
-import kvctl.cli.core.output.WholeFile;
+import kvctl.cli.core.output.AtomicOutputStream;
 import org.junit.jupiter.api.Test;
 
 /** Tests that output files are written through symbolic links. */
@@ -32,7 +32,7 @@ final class SymbolicLinkTest extends AtFakeNode {
         Path target =
                 Files.writeString(Files.createDirectory(dir.resolve("disk")).resolve("backup"), "old");
         Path link = link("backup", target.toString());
-        try (WholeFile file = WholeFile.to(link)) {
+        try (AtomicOutputStream file = AtomicOutputStream.to(link)) {
             file.write('x');
             assertThat(target).hasContent("old");
             assertThat(target.getParent()).isDirectoryContaining("glob:**.part");

@@ -8,7 +8,7 @@ import kvctl.cli.TestConsole;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.local.Recorded;
+import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -22,12 +22,12 @@ class ProcessCommandTest {
     @BeforeEach
     void recordACluster(@TempDir Path home) throws IOException {
         dir = ClusterDir.of(home, "two");
-        Recorded.write(dir, Topology.parse("t", """
+        StoredTopology.write(dir, Topology.parse("t", """
                 cluster: two
                 nodes: { n1: { port: 7801 }, n2: { port: 7802 } }
                 groups: { g1: [n1, n2] }
                 """));
-        dir.write(Recorded.endpoints(Recorded.read(dir), 1));
+        dir.write(StoredTopology.endpoints(StoredTopology.read(dir), 1));
         kv.env.put("KVCTL_HOME", home.toString());
     }
 

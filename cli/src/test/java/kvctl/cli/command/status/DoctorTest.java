@@ -46,7 +46,7 @@ final class DoctorTest {
     private List<Finding> findings() {
         List<ShardMap.Node> places = new ArrayList<>();
         List<ClusterView.Node> nodes = new ArrayList<>();
-        Map<String, Examination.Answer> answers = new TreeMap<>();
+        Map<String, DoctorChecks.Answer> answers = new TreeMap<>();
         Vitals sound = new Vitals(NOW_MS, 40, 65_536, 0, FAR, List.of(), List.of());
         long nodeMs = NOW_MS + aheadMs;
         Vitals spoilt = new Vitals(nodeMs, openFiles, mostFiles, nodeMs - backupAgeMs, ends, links, flaws);
@@ -59,14 +59,14 @@ final class DoctorTest {
             places.add(new ShardMap.Node(id, name, "db" + id, 7101));
             nodes.add(new ClusterView.Node(places.get(id - 1), status, null));
             if (id > 1 || tells) {
-                answers.put(name, new Examination.Answer(id == 1 ? spoilt : sound, NOW_MS, NOW_MS + answerMs));
+                answers.put(name, new DoctorChecks.Answer(id == 1 ? spoilt : sound, NOW_MS, NOW_MS + answerMs));
             }
         }
         List<ShardMap.Group> groups = List.of(new ShardMap.Group(1, "g1", List.of(1, 2, 3), 0));
         ShardMap map = new ShardMap(1, 1, "id", new int[] {1}, new int[1], groups, places, ShardMap.Steering.FREE);
-        Examination.Here here =
-                new Examination.Here("db1:7101", "kvctl", BUILD, NOW_MS, false, Map.of(), List.of(), List.of(), FAR);
-        return Examination.of(here, new ClusterView(map, nodes), Map.of(1, build, 2, BUILD, 3, BUILD), answers);
+        DoctorChecks.Here here =
+                new DoctorChecks.Here("db1:7101", "kvctl", BUILD, NOW_MS, false, Map.of(), List.of(), List.of(), FAR);
+        return DoctorChecks.of(here, new ClusterView(map, nodes), Map.of(1, build, 2, BUILD, 3, BUILD), answers);
     }
 
     /** The findings that are not ok; each of them has advice. */

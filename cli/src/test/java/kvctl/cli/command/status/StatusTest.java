@@ -120,13 +120,13 @@ final class StatusTest {
         assertThat(shown(alone, Format.TABLE))
                 .endsWith("\ng1 has lost its majority: only 1 of 3 nodes is available. Writes wait for 1 more.\n");
         assertThat(shown(alone, Format.JSON)).contains(",\"can_lose\":-1}");
-        assertThat(Spare.sentences(List.of(
-                        new Spare("a", new QuorumHealth(1, 5, 5, 3, false), ""),
-                        new Spare("b", new QuorumHealth(1, 5, 5, 3, false), ""))))
+        assertThat(FaultTolerance.sentences(List.of(
+                        new FaultTolerance("a", new QuorumHealth(1, 5, 5, 3, false), ""),
+                        new FaultTolerance("b", new QuorumHealth(1, 5, 5, 3, false), ""))))
                 .containsExactly("Each group can lose 2 more nodes.");
-        assertThat(Spare.sentences(List.of(
-                        new Spare("a", new QuorumHealth(1, 2, 3, 2, false), ""),
-                        new Spare("b", new QuorumHealth(1, 3, 3, 2, false), ""))))
+        assertThat(FaultTolerance.sentences(List.of(
+                        new FaultTolerance("a", new QuorumHealth(1, 2, 3, 2, false), ""),
+                        new FaultTolerance("b", new QuorumHealth(1, 3, 3, 2, false), ""))))
                 .containsExactly("b can lose 1 more node.", "a can't lose another node: writes would wait.");
     }
 

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
-import kvctl.cluster.local.StageDir;
+import kvctl.cluster.local.ProgramHostDir;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -94,7 +94,7 @@ class MessageFilesTest {
     @Test
     void thePageGetsOneOfThousandsThatAreAlikeAndEachThatIsRare() throws IOException {
         add(0, line(1, "n1", "earlier", "arrived"));
-        TrafficWatch watch = new TrafficWatch(new StageDir(folder));
+        TrafficWatch watch = new TrafficWatch(new ProgramHostDir(folder));
         add(0, 2, 5001);
         add(
                 0,

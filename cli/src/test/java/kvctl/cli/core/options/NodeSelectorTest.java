@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
-import kvctl.cluster.process.Cost;
+import kvctl.cluster.process.OutageImpact;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeStatus;
@@ -161,13 +161,15 @@ class NodeSelectorTest {
     @Test
     void theCostOfLosingNodesIsLeadersAndMajorities() {
         Set<String> all = Set.of("n1", "n2", "n3", "n4", "n5");
-        assertThat(Cost.of(FIVE, survey, Set.of("n2"), all, true)).isEqualTo(new Cost(List.of("g1"), List.of()));
-        assertThat(Cost.of(FIVE, survey, Set.of("n1"), all, true)).isEqualTo(Cost.NOTHING);
-        assertThat(Cost.of(FIVE, survey, Set.of("n3"), Set.of("n1", "n2", "n3", "n5"), true))
-                .isEqualTo(new Cost(List.of(), List.of("g2")));
-        assertThat(Cost.of(FIVE, survey, all, all, true))
-                .isEqualTo(new Cost(List.of("g1", "g2"), List.of("controller", "g1", "g2")));
-        assertThat(Cost.of(FIVE, survey, all, all, false)).isEqualTo(new Cost(List.of("g1", "g2"), List.of()));
+        assertThat(OutageImpact.of(FIVE, survey, Set.of("n2"), all, true))
+                .isEqualTo(new OutageImpact(List.of("g1"), List.of()));
+        assertThat(OutageImpact.of(FIVE, survey, Set.of("n1"), all, true)).isEqualTo(OutageImpact.NOTHING);
+        assertThat(OutageImpact.of(FIVE, survey, Set.of("n3"), Set.of("n1", "n2", "n3", "n5"), true))
+                .isEqualTo(new OutageImpact(List.of(), List.of("g2")));
+        assertThat(OutageImpact.of(FIVE, survey, all, all, true))
+                .isEqualTo(new OutageImpact(List.of("g1", "g2"), List.of("controller", "g1", "g2")));
+        assertThat(OutageImpact.of(FIVE, survey, all, all, false))
+                .isEqualTo(new OutageImpact(List.of("g1", "g2"), List.of()));
     }
 
     @Test
@@ -178,7 +180,7 @@ class NodeSelectorTest {
                 .hasMessage("There is no group 'g1'.")
                 .satisfies(e -> assertThat(((UserException) e).hint()).startsWith("groups: controller, g2, g3;"));
         Set<String> all = Set.of("n1", "n2", "n3", "n4", "n5");
-        assertThat(Cost.of(FIVE, later, Set.of("n1", "n2"), all, true).noQuorum())
+        assertThat(OutageImpact.of(FIVE, later, Set.of("n1", "n2"), all, true).noQuorum())
                 .containsExactly("controller");
     }
 

@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Recorded;
+import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -33,7 +33,7 @@ class ChoiceOfClusterTest {
                 nodes: { solo: { port: %s } }
                 groups: { g1: [solo] }
                 """.formatted(node.address().split(":")[1]));
-        dir.write(Recorded.endpoints(topology, 1));
+        dir.write(StoredTopology.endpoints(topology, 1));
     }
 
     @AfterEach

@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
-import kvctl.cli.core.monitor.SceneText;
-import kvctl.cli.ui.lesson.Audience;
-import kvctl.cli.ui.lesson.Classroom;
+import kvctl.cli.core.monitor.SnapshotJson;
 import kvctl.cli.ui.lesson.Lesson;
 import kvctl.cli.ui.lesson.LessonCluster;
+import kvctl.cli.ui.lesson.LessonRunner;
+import kvctl.cli.ui.lesson.LessonView;
 import kvctl.text.ExitCode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -21,7 +21,7 @@ final class PlaybackTest {
     private static final int SEEDS = Integer.getInteger("kvctl.seeds", 10);
 
     /** A class that takes its time for each question, up to half a minute. @param click is run at each; null: nothing */
-    private record Thinking(Playback playback, Random random, String click) implements Audience {
+    private record Thinking(Playback playback, Random random, String click) implements LessonView {
         @Override
         public boolean agreesToMend(String problem) {
             return true;
@@ -92,8 +92,8 @@ final class PlaybackTest {
             LessonCluster cluster = new VirtualLessons(playback, playback::tick);
             List<String> left = List.of("slow", "pause n2", "cut n1-n3", "kill n4");
             cluster.run(left.get(seed % left.size()), LessonCluster.Manner.SHOWN);
-            Audience audience = new Thinking(playback, new Random(seed), null);
-            assertThat(new Classroom(cluster, Lesson.named(Lesson.all(), name), audience, () -> false).give())
+            LessonView audience = new Thinking(playback, new Random(seed), null);
+            assertThat(new LessonRunner(cluster, Lesson.named(Lesson.all(), name), audience, () -> false).give())
                     .as("seed %d", seed)
                     .endsWith(" right.");
             assertThat(cluster.unhealthy()).isNull();
@@ -107,8 +107,8 @@ final class PlaybackTest {
         for (int seed = 1; seed <= SEEDS; seed++) {
             Playback playback = new Playback(seed, List.of());
             LessonCluster cluster = new VirtualLessons(playback, playback::tick);
-            Audience audience = new Thinking(playback, new Random(seed), click);
-            assertThat(new Classroom(cluster, Lesson.named(Lesson.all(), "minority"), audience, () -> false).give())
+            LessonView audience = new Thinking(playback, new Random(seed), click);
+            assertThat(new LessonRunner(cluster, Lesson.named(Lesson.all(), "minority"), audience, () -> false).give())
                     .as("seed %d", seed)
                     .endsWith(" right.");
         }
@@ -182,6 +182,6 @@ final class PlaybackTest {
     }
 
     private static String moment(Playback playback) {
-        return SceneText.moment(playback.group().look(), playback.group().nowMs(), text -> true);
+        return SnapshotJson.moment(playback.group().look(), playback.group().nowMs(), text -> true);
     }
 }

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
-import kvctl.cli.core.monitor.NodeLook;
+import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.NodeSight.Stretch;
 import kvctl.protocol.ShardMap;
@@ -47,27 +47,27 @@ class ExplainTest {
 
     private final TestConsole kv = new TestConsole();
 
-    private static long sum(List<WayDrawing.Span> spans) {
+    private static long sum(List<TraceRenderer.Span> spans) {
         return spans.stream()
                 .filter(span -> !span.late())
-                .mapToLong(WayDrawing.Span::us)
+                .mapToLong(TraceRenderer.Span::us)
                 .sum();
     }
 
     @Test
     void theSpansAddUpToWhatTheClientMeasured() {
-        assertThat(sum(WayDrawing.spans(WAY, 2, 4_000))).isEqualTo(4_000);
-        assertThat(sum(WayDrawing.spans(WAY, 2, 3_310)))
+        assertThat(sum(TraceRenderer.spans(WAY, 2, 4_000))).isEqualTo(4_000);
+        assertThat(sum(TraceRenderer.spans(WAY, 2, 3_310)))
                 .as("the answer was there before the node looked at its clock")
                 .isEqualTo(3_310);
-        assertThat(sum(WayDrawing.spans(Way.UNKNOWN, 2, 4_000))).isEqualTo(4_000);
-        assertThat(WayDrawing.spans(WAY, 2, 4_000)).allMatch(span -> span.us() >= 0);
+        assertThat(sum(TraceRenderer.spans(Way.UNKNOWN, 2, 4_000))).isEqualTo(4_000);
+        assertThat(TraceRenderer.spans(WAY, 2, 4_000)).allMatch(span -> span.us() >= 0);
     }
 
     @Test
     void eachStepIsALineAndWhoWasNotWaitedForComesLast() {
         kv.env.put("COLUMNS", "75");
-        List<String> lines = new WayDrawing(kv.console(), MAP).draw(WayDrawing.spans(WAY, 2, 4_000), true);
+        List<String> lines = new TraceRenderer(kv.console(), MAP).draw(TraceRenderer.spans(WAY, 2, 4_000), true);
         assertThat(String.join("\n", lines).stripIndent()).isEqualTo("""
                         0.680 ms  n2  network and client                ####
                         0.050 ms  n2  receives the request
@@ -81,7 +81,7 @@ class ExplainTest {
                         0.700 ms  n3  confirms that it saved it, too (time since the answer)""");
     }
 
-    private static NodeLook look(
+    private static NodePollResult look(
             int nodeId, String role, long commitIndex, long lastIndex, List<NodeSight.Peer> peers) {
         NodeSight.Replica replica = new NodeSight.Replica(
                 1,
@@ -99,24 +99,24 @@ class ExplainTest {
                 0,
                 0,
                 peers);
-        return new NodeLook(new NodeSight(nodeId, 0, List.of(replica), List.of()), false, null);
+        return new NodePollResult(new NodeSight(nodeId, 0, List.of(replica), List.of()), false, null);
     }
 
-    private static String stands(NodeLook one, NodeLook two, NodeLook three) {
-        Map<ShardMap.Node, NodeLook> looks = new LinkedHashMap<>();
+    private static String stands(NodePollResult one, NodePollResult two, NodePollResult three) {
+        Map<ShardMap.Node, NodePollResult> looks = new LinkedHashMap<>();
         looks.put(MAP.nodes().get(0), one);
         looks.put(MAP.nodes().get(1), two);
         looks.put(MAP.nodes().get(2), three);
-        return OpenEntry.text(GROUP, WAY, looks);
+        return PendingEntryLocator.text(GROUP, WAY, looks);
     }
 
     @Test
     void anEntryWithoutAMajorityIsSaidToStayOpenWhereItIs() {
-        NodeLook down = new NodeLook(null, false, null);
-        NodeLook alone = look(2, "pre-candidate", 40, 41, List.of());
+        NodePollResult down = new NodePollResult(null, false, null);
+        NodePollResult alone = look(2, "pre-candidate", 40, 41, List.of());
         assertThat(stands(down, alone, down))
                 .isEqualTo("Entry 41 is on n2, but not committed: 2 of 3 nodes do not respond.");
-        NodeLook behind = look(1, "follower", 40, 40, List.of());
+        NodePollResult behind = look(1, "follower", 40, 40, List.of());
         assertThat(stands(behind, alone, behind))
                 .isEqualTo("Entry 41 is on n2, but not committed: a majority does not have it yet.");
         List<NodeSight.Peer> peers =

@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 import kvctl.cli.TestConsole;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
-import kvctl.cluster.local.StageDir;
+import kvctl.cluster.local.ProgramHostDir;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -38,7 +38,7 @@ class MessageTimelineTest {
     @BeforeEach
     void cluster() throws IOException {
         ClusterDir dir = ClusterDir.of(home, "mine");
-        stage = Files.createDirectories(StageDir.of(dir).root());
+        stage = Files.createDirectories(ProgramHostDir.of(dir).root());
         List<Endpoints.Node> nodes = Stream.of(1, 2, 3)
                 .map(id -> new Endpoints.Node(id, "n" + id, "127.0.0.1", 7920 + id))
                 .toList();

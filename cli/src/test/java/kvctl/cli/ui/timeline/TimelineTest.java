@@ -17,7 +17,7 @@ import kvctl.cli.core.monitor.LiveCluster.Happened;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.local.Recorded;
+import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeSight.Event;
 import kvctl.protocol.ShardMap;
@@ -121,7 +121,7 @@ class TimelineTest {
                     groups: { g1: [solo] }
                     """.formatted(node.address().split(":")[1]));
             ClusterDir dir = ClusterDir.of(home, "fake");
-            dir.write(Recorded.endpoints(topology, 1));
+            dir.write(StoredTopology.endpoints(topology, 1));
             NodeRun run = new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, NOON_MS);
             dir.write("solo", run.with(NodeRun.State.KILLED, NOON_MS + 1).with(NodeRun.State.RUNNING, NOON_MS + 2));
             kv.env.put("KVCTL_HOME", home.toString());

@@ -10,8 +10,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import kvctl.cli.TestConsole;
+import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.LiveCluster.Happened;
-import kvctl.cli.core.monitor.Moment;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.ui.top.Keystrokes.Deed;
 import kvctl.protocol.Fault;
@@ -32,7 +32,7 @@ class TopDrawingTest {
             .toEpochMilli();
 
     private final TestConsole kv = new TestConsole();
-    private final Map<Integer, Moment.Seen> seen = new HashMap<>();
+    private final Map<Integer, ClusterSnapshot.Seen> seen = new HashMap<>();
     private final List<Happened> past = new ArrayList<>();
     private final List<Deed> deeds = new ArrayList<>();
     private final WriteRates pace = new WriteRates();
@@ -56,20 +56,22 @@ class TopDrawingTest {
     }
 
     private void says(int nodeId, long atMs, Replica... replicas) {
-        seen.put(nodeId, new Moment.Seen("up", new NodeSight(nodeId, atMs, List.of(replicas), List.of()), List.of()));
+        seen.put(
+                nodeId,
+                new ClusterSnapshot.Seen("up", new NodeSight(nodeId, atMs, List.of(replicas), List.of()), List.of()));
     }
 
     private void is(int nodeId, String state) {
-        Moment.Seen before = seen.get(nodeId);
-        seen.put(nodeId, new Moment.Seen(state, before == null ? null : before.sight(), List.of()));
+        ClusterSnapshot.Seen before = seen.get(nodeId);
+        seen.put(nodeId, new ClusterSnapshot.Seen(state, before == null ? null : before.sight(), List.of()));
     }
 
     private void hasFault(int nodeId, Fault... rules) {
         List<FaultStatus.Rule> all = new ArrayList<>();
         List.of(rules).forEach(rule -> all.add(new FaultStatus.Rule(rule, 0, 0)));
-        Moment.Seen before = seen.get(nodeId);
+        ClusterSnapshot.Seen before = seen.get(nodeId);
         FaultStatus fault = new FaultStatus("f1", "isolate", 0, 0, 0, all);
-        seen.put(nodeId, new Moment.Seen(before.state(), before.sight(), List.of(fault)));
+        seen.put(nodeId, new ClusterSnapshot.Seen(before.state(), before.sight(), List.of(fault)));
     }
 
     private void happens(int nodeId, String kind, int groupId, String text) {
@@ -92,7 +94,7 @@ class TopDrawingTest {
     }
 
     private List<String> lines(int columns, int rows) {
-        Moment now = new Moment("demo", map, seen, past);
+        ClusterSnapshot now = new ClusterSnapshot("demo", map, seen, past);
         pace.note(now);
         TopDrawing.Look look = new TopDrawing.Look(2, 0, deeds, isLost);
         return TopDrawing.draw(kv.console(), now, pace, look, columns, rows);

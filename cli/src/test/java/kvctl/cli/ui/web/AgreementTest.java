@@ -15,8 +15,8 @@ import java.util.function.ObjIntConsumer;
 import kvctl.Chromium;
 import kvctl.cli.TestConsole;
 import kvctl.cli.command.status.Status;
-import kvctl.cli.core.monitor.Moment;
-import kvctl.cli.core.monitor.NodeLook;
+import kvctl.cli.core.monitor.ClusterSnapshot;
+import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.cli.core.monitor.Viewers;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.shell.Settings;
@@ -24,7 +24,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.ui.top.TopDrawing;
 import kvctl.cli.ui.top.WriteRates;
-import kvctl.cli.verify.workload.Subject;
+import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.cluster.view.ClusterView;
@@ -149,7 +149,7 @@ final class AgreementTest {
         List<FaultStatus> faults = faults();
         ClusterView asked = cluster.await(ClusterView.ask(client, topology.shardMap(), NODE_MS), 10 * NODE_MS);
         ClusterView view = new ClusterView(asked.map(), asked.nodes(), faults);
-        Moment moment = moment(view);
+        ClusterSnapshot moment = moment(view);
 
         assertThat(view.quorum(view.map().group("g1")))
                 .isEqualTo(moment.quorum(view.map().group("g1")))
@@ -157,7 +157,7 @@ final class AgreementTest {
                 .isEqualTo(state.spare);
         assertThat(status(view)).contains(state.status);
         assertThat(top(moment)).contains(state.top);
-        String leader = Subject.leaders(view).get("g1").node();
+        String leader = SystemUnderTest.leaders(view).get("g1").node();
         assertThat(leader).as("check").isEqualTo(moment.leader(1) == 0 ? null : "n" + moment.leader(1));
         assertThat(leader != null).as("it leads until it notices").isEqualTo(state.spare >= 0 || afterMs < SETTLED_MS);
         assertThat(view.isHealthy()).as("wait healthy: %s", view.unhealthy()).isEqualTo(state == State.HEALTHY);
@@ -196,17 +196,17 @@ final class AgreementTest {
     }
 
     /** What the page and {@code top} have heard when the nodes say the same. */
-    private Moment moment(ClusterView view) {
-        Map<Integer, Moment.Seen> seen = new HashMap<>();
+    private ClusterSnapshot moment(ClusterView view) {
+        Map<Integer, ClusterSnapshot.Seen> seen = new HashMap<>();
         for (ClusterView.Node node : view.nodes()) {
             int id = node.place().nodeId();
-            NodeLook look = NodeLook.of(node.status(), node.problem());
-            seen.put(id, new Moment.Seen(node.isUp() ? "up" : "down", look.sight(), view.inForce()));
+            NodePollResult look = NodePollResult.of(node.status(), node.problem());
+            seen.put(id, new ClusterSnapshot.Seen(node.isUp() ? "up" : "down", look.sight(), view.inForce()));
         }
-        return new Moment("demo", view.map(), seen, List.of());
+        return new ClusterSnapshot("demo", view.map(), seen, List.of());
     }
 
-    private String top(Moment moment) {
+    private String top(ClusterSnapshot moment) {
         TopDrawing.Look look = new TopDrawing.Look(1, 0, List.of(), false);
         return String.join("\n", TopDrawing.draw(kv.console(), moment, new WriteRates(), look, 100, 24));
     }

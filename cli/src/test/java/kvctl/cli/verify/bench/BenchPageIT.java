@@ -23,13 +23,13 @@ final class BenchPageIT {
     @Test
     void drawsTheCurvesWithWhatHappenedAndHostileNamesStayText() throws Exception {
         Statistics statistics = new Statistics(0);
-        Course course = new Course(0);
+        TimeSeries course = new TimeSeries(0);
         for (int ms = 0; ms < 12_000; ms += 2) {
             long toMs = ms >= 5_000 && ms < 6_200 ? 6_200 + ms % 40 : ms + 3 + ms % 7;
             statistics.answered(Workload.Op.WRITE, true, ms * MS, toMs * MS);
-            course.ended(ms % 16, new Course.Wait(ms * MS, toMs * MS, ms < 5_000 ? "n1" : "n2", 1), true);
+            course.ended(ms % 16, new TimeSeries.Wait(ms * MS, toMs * MS, ms < 5_000 ? "n1" : "n2", 1), true);
         }
-        Course.Wait longest = course.longestWrite(shard -> true, 5_000 * MS, 6_200 * MS);
+        TimeSeries.Wait longest = course.longestWrite(shard -> true, 5_000 * MS, 6_200 * MS);
         List<Incident> incidents = List.of(
                 new Incident(Incident.Kind.FAULT, "kill n1", 5_000 * MS, 12_000 * MS, longest),
                 new Incident(Incident.Kind.ELECTION, "leader of " + ATTACK, 6_200 * MS, 6_200 * MS, longest),

@@ -26,7 +26,7 @@ final class StatisticsTest {
         for (int i = 0; i < 1000; i++) {
             statistics.answered(WRITE, true, BEGIN, BEGIN + 2_000 * MS);
         }
-        Figures figures = statistics.figures(BEGIN + 2_000 * MS);
+        BenchResult figures = statistics.figures(BEGIN + 2_000 * MS);
         assertThat(figures.ops().get(READ).count()).isEqualTo(1000);
         assertThat(figures.ops().get(READ).p50Us()).isCloseTo(500_000L, within(500L));
         assertThat(figures.ops().get(READ).p90Us()).isCloseTo(900_000L, within(900L));
@@ -41,8 +41,8 @@ final class StatisticsTest {
 
     @Test
     void nothingAnsweredHasNoPercentilesAndNoGap() {
-        Figures figures = statistics.figures(BEGIN + 100 * MS);
-        assertThat(figures.all()).isEqualTo(new Figures.Latency(0, null, null, null, null, null));
+        BenchResult figures = statistics.figures(BEGIN + 100 * MS);
+        assertThat(figures.all()).isEqualTo(new BenchResult.Latency(0, null, null, null, null, null));
         assertThat(figures.longestGapMs()).isZero();
         assertThat(figures.perSecond(0)).isZero();
     }
@@ -96,7 +96,7 @@ final class StatisticsTest {
         statistics.end(BEGIN + 100 * MS, 7);
         statistics.end(BEGIN + 900 * MS, 0);
         statistics.answered(WRITE, true, BEGIN + 90 * MS, BEGIN + 1_090 * MS);
-        Figures figures = statistics.figures(BEGIN + 2_000 * MS);
+        BenchResult figures = statistics.figures(BEGIN + 2_000 * MS);
         assertThat(figures.durationNs()).isEqualTo(100 * MS);
         assertThat(figures.longestGapMs()).isEqualTo(90);
         assertThat(figures.unsent()).isEqualTo(7);
@@ -111,7 +111,7 @@ final class StatisticsTest {
         statistics.failed(refused());
         statistics.failed(bug());
         statistics.failed(refused());
-        Figures figures = statistics.figures(BEGIN + 3 * MS);
+        BenchResult figures = statistics.figures(BEGIN + 3 * MS);
         assertThat(figures.ops().get(READ).count()).isEqualTo(2);
         assertThat(figures.notFound()).isEqualTo(1);
         assertThat(figures.errors()).isEqualTo(2);

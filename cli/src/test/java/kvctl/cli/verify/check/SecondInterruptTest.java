@@ -12,9 +12,9 @@ import kvctl.cli.TestConsole;
 import kvctl.cli.command.cluster.LocalProcesses;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.Stop;
-import kvctl.cli.verify.workload.Subject;
-import kvctl.cli.verify.workload.Troubles;
+import kvctl.cli.core.shell.StopSignal;
+import kvctl.cli.verify.workload.FaultLog;
+import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.junit.jupiter.api.AfterEach;
@@ -42,7 +42,7 @@ final class SecondInterruptTest {
     void aStopThatWasAskedForIsKnownAlsoIfItIsAskedForInAHurry() {
         Thread command = Thread.currentThread();
         try (Shell shell = new Shell(kv.console(), Settings.of(Map.of()));
-                Stop stop = new Stop(shell)) {
+                StopSignal stop = new StopSignal(shell)) {
             new Thread(() -> {
                         await().until(() -> command.getState() == Thread.State.TIMED_WAITING);
                         shell.cancel();
@@ -58,7 +58,8 @@ final class SecondInterruptTest {
         try (FakeNode node = new FakeNode()) {
             kv.env.put("KVCTL_CLUSTER", node.address());
             try (Shell shell = new Shell(kv.console(), Settings.of(kv.env));
-                    Subject cluster = new Subject(shell, new Commands(shell), new Troubles(), LocalProcesses::new)) {
+                    SystemUnderTest cluster =
+                            new SystemUnderTest(shell, new Commands(shell), new FaultLog(), LocalProcesses::new)) {
                 Nemesis nemesis = new Nemesis(new Schedule(List.of()), cluster, told -> {});
                 Thread.currentThread().interrupt();
                 assertThatThrownBy(nemesis::close)

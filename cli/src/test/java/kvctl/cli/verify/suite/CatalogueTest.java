@@ -11,8 +11,8 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import kvctl.TestSources;
-import kvctl.cli.verify.harness.Figures;
-import kvctl.cli.verify.harness.Needs;
+import kvctl.cli.verify.harness.CaseMetrics;
+import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
 import kvctl.text.UserException;
@@ -132,25 +132,26 @@ final class CatalogueTest {
 
     @Test
     void aCaseSaysWhatTheClusterLacks() {
-        Needs needs = Needs.of(5, Needs.Power.KILLS, Needs.Power.FAULTS);
+        Requirements needs = Requirements.of(5, Requirements.Power.KILLS, Requirements.Power.FAULTS);
         assertThat(needs.text()).isEqualTo("5 nodes, faults, kills");
-        assertThat(needs.missing(stage(3, Needs.Power.values())))
+        assertThat(needs.missing(stage(3, Requirements.Power.values())))
                 .as("done to three of them")
                 .isNull();
-        assertThat(needs.missing(stage(2, Needs.Power.values()))).isEqualTo("needs 3 nodes");
-        assertThat(needs.missing(stage(5, Needs.Power.FAULTS))).contains("can't kill them");
-        assertThat(needs.missing(stage(5, Needs.Power.KILLS))).contains("ignore faults");
-        assertThat(Needs.of(3, Needs.Power.MOVES).missing(stage(5))).contains("moves are paused");
-        assertThat(Needs.of(3).missing(stage(3))).isNull();
+        assertThat(needs.missing(stage(2, Requirements.Power.values()))).isEqualTo("needs 3 nodes");
+        assertThat(needs.missing(stage(5, Requirements.Power.FAULTS))).contains("can't kill them");
+        assertThat(needs.missing(stage(5, Requirements.Power.KILLS))).contains("ignore faults");
+        assertThat(Requirements.of(3, Requirements.Power.MOVES).missing(stage(5)))
+                .contains("moves are paused");
+        assertThat(Requirements.of(3).missing(stage(3))).isNull();
     }
 
-    private static Needs.Stage stage(int nodes, Needs.Power... powers) {
-        return new Needs.Stage(nodes, Set.of(powers));
+    private static Requirements.Stage stage(int nodes, Requirements.Power... powers) {
+        return new Requirements.Stage(nodes, Set.of(powers));
     }
 
     @Test
     void figuresKeepTheLargestAndStandBesideTheirBounds() {
-        Figures figures = new Figures();
+        CaseMetrics figures = new CaseMetrics();
         figures.add("leader_ms", 812);
         figures.add("leader_ms", 1_500);
         figures.add("leader_ms", 3);

@@ -1,12 +1,12 @@
 package kvctl.cli.verify.suite;
 
 import java.util.List;
-import kvctl.cli.verify.harness.CaseNotes;
+import kvctl.cli.verify.harness.CaseLog;
 import kvctl.cli.verify.harness.Failed;
-import kvctl.cli.verify.harness.Lab;
-import kvctl.cli.verify.harness.Needs;
+import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
-import kvctl.cli.verify.harness.Tidy;
+import kvctl.cli.verify.harness.Teardown;
+import kvctl.cli.verify.harness.TestContext;
 import kvctl.cluster.SimulatedCluster;
 
 /** Does one case of the catalogue to a simulated cluster of its own. */
@@ -35,11 +35,11 @@ public final class SimulatedCase {
     /** @throws Failed if the case finds something, and {@code RuleViolation} if the simulator does */
     static long run(Scenario scenario, long seed) {
         int servers = scenario.needs().servers();
-        boolean moves = scenario.needs().powers().contains(Needs.Power.MOVES);
+        boolean moves = scenario.needs().powers().contains(Requirements.Power.MOVES);
         SimulatedCluster cluster = new SimulatedCluster(seed, moves ? NODES_FOR_MOVES : servers, servers);
-        CaseNotes journal = new CaseNotes(step -> {}, cluster::nowNs);
-        Lab lab = new Lab(cluster, journal, new Lab.Options(seed, seed, false, 1), () -> false);
-        Tidy tidy = new Tidy(lab);
+        CaseLog journal = new CaseLog(step -> {}, cluster::nowNs);
+        TestContext lab = new TestContext(cluster, journal, new TestContext.Options(seed, seed, false, 1), () -> false);
+        Teardown tidy = new Teardown(lab);
         lab.begin(scenario);
         try {
             scenario.body().run(lab);

@@ -1,0 +1,68 @@
+package kvctl.cli.command.data;
+
+import java.util.Iterator;
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.ReadOptions;
+import kvctl.cli.core.shell.Shell;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "client",
+        header = "Place this client next to a node, so that faults on the node's links affect it, too.",
+        description =
+                "%nThis applies to the commands that follow in this script or at this prompt and read or write keys: "
+                        + "if the node is cut off from another one, so is the client. Commands about the whole "
+                        + "cluster, such as status, faults and heal, still reach every node.",
+        footer = {
+            "  Place the client next to n1 (in a script or at the prompt):",
+            "    client at n1",
+            "  Let it reach every node again:",
+            "    client anywhere",
+            "  Read as a client that is cut off together with n1:",
+            "    kvctl -e 'partition n1' -e 'client at n1' -e 'get city'"
+        })
+public final class ClientCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(
+            index = "0",
+            paramLabel = "at|anywhere",
+            completionCandidates = Names.class,
+            description = "'at' with a NODE, or 'anywhere' to reach every node again.")
+    private String where;
+
+    @Parameters(
+            index = "1",
+            arity = "0..1",
+            paramLabel = "NODE",
+            description = "A node: its name, leader:GROUP or leader-of:KEY.")
+    private String node;
+
+    public ClientCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        if (where.equals("anywhere") && node == null) {
+            shell.placeAt(0);
+            return 0;
+        }
+        if (!where.equals("at") || node == null) {
+            throw UserException.usage("'client' needs 'at NODE' or 'anywhere'.", "client at n1");
+        }
+        shell.placeAt(ReadOptions.node(shell, node));
+        return 0;
+    }
+
+    /** For completion. */
+    static final class Names implements Iterable<String> {
+        @Override
+        public Iterator<String> iterator() {
+            return List.of("at", "anywhere").iterator();
+        }
+    }
+}

@@ -1,0 +1,108 @@
+package kvctl.cli.command.data;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.InvisibleCharacters;
+import kvctl.protocol.Limits;
+import kvctl.protocol.SizeText;
+import kvctl.text.Bytes;
+import kvctl.text.FileError;
+import kvctl.text.UserException;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+
+/** The value of a write: a word, a file, or standard input. */
+final class ValueArgument {
+    @Option(names = "--from-file", paramLabel = "FILE", description = "Use the content of this file as the value.")
+    private Path file;
+
+    /**
+     * @param word the word on the command line; null if there is none; {@code -} means standard input, unless it stands
+     *     behind {@code --}
+     */
+    byte[] read(Shell shell, CommandSpec spec, String word) {
+        if (word != null && file != null) {
+            throw UserException.usage("Give either a value or --from-file, not both.", null);
+        }
+        if (file != null) {
+            return checked(fromFile(file));
+        }
+        if (word == null) {
+            throw UserException.usage(
+                    "'" + spec.name() + "' needs a VALUE; - reads it from standard input, --from-file from a file.",
+                    "kvctl help " + spec.name());
+        }
+        return checked(word.equals("-") && !isLiteral(spec) ? fromInput(shell) : Bytes.of(word));
+    }
+
+    /**
+     * A key or value may hold anything, and is stored as it is. But who sits there should hear of what a shell's script
+     * has added to it and nobody sees.
+     */
+    static void tellUnseen(Shell shell, String key, String value) {
+        if (!shell.console().errIsTty() || shell.isRepl() || shell.position() != null) {
+            return;
+        }
+        String inKey = InvisibleCharacters.in(key);
+        if (inKey != null) {
+            shell.note("Check the key: " + inKey + ".");
+        }
+        if (value != null && value.endsWith("\r")) {
+            shell.note("Check the value: " + InvisibleCharacters.in(value) + ".");
+        }
+    }
+
+    /** Refuses what no node would take. */
+    static byte[] checked(byte[] value) {
+        checkSize(value.length);
+        return value;
+    }
+
+    private static void checkSize(long bytes) {
+        String problem = Limits.valueProblem(bytes);
+        if (problem != null) {
+            throw UserException.usage(problem, null);
+        }
+    }
+
+    private static boolean isLiteral(CommandSpec spec) {
+        return spec.commandLine().getParseResult().originalArgs().contains("--");
+    }
+
+    private static byte[] fromFile(Path file) {
+        try {
+            checkSize(Files.size(file));
+            return Files.readAllBytes(file);
+        } catch (NoSuchFileException e) {
+            throw UserException.usage("There is no file " + file + ".", null);
+        } catch (IOException e) {
+            throw UserException.usage("Cannot read " + file + ": " + FileError.why(e) + ".", null);
+        }
+    }
+
+    private static byte[] fromInput(Shell shell) {
+        if (shell.inputIsTaken()) {
+            throw UserException.usage(
+                    "Standard input already holds the commands, so it can't hold a value, too.",
+                    "use --from-file FILE");
+        }
+        try {
+            InputStream in = shell.console().in();
+            byte[] value = in.readNBytes(Limits.VALUE_MAX_BYTES + 1);
+            if (value.length > Limits.VALUE_MAX_BYTES) {
+                // How much more there is nobody knows: it may never end, and a pipe can't be asked.
+                throw UserException.usage(
+                        "Standard input is larger than the limit for a value, " + SizeText.of(Limits.VALUE_MAX_BYTES)
+                                + ".",
+                        null);
+            }
+            return value;
+        } catch (IOException e) {
+            throw UserException.usage("Cannot read standard input: " + e.getMessage() + ".", null);
+        }
+    }
+}

@@ -1,0 +1,85 @@
+package kvctl.cli.command.status;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.Partitions;
+import kvctl.protocol.FaultStatus;
+import kvctl.protocol.QuorumHealth;
+import kvctl.protocol.ShardMap;
+
+/**
+ * What is said of the nodes that a group can still lose.
+ *
+ * @param walls what keeps its nodes from each other, if faults do; else empty
+ */
+public record FaultTolerance(String group, QuorumHealth quorum, String walls) {
+    private static final int NAMES_MOST = 6;
+
+    public static FaultTolerance of(ClusterView view, ShardMap.Group group) {
+        List<FaultStatus> walls = view.walls(group, false);
+        return new FaultTolerance(group.name(), view.quorum(group), walls.isEmpty() ? "" : Partitions.inForce(walls));
+    }
+
+    /** One sentence for all groups that are equally well off, the best first; then one for each that doesn't serve. */
+    public static List<String> sentences(List<FaultTolerance> groups) {
+        return sentences(groups, groups.size());
+    }
+
+    /** The sentences for some of a cluster's groups. @param all how many it has */
+    static List<String> sentences(List<FaultTolerance> groups, int all) {
+        Map<Integer, List<FaultTolerance>> serving = groups.stream()
+                .filter(group -> group.quorum.isServing())
+                .collect(Collectors.groupingBy(group -> -group.quorum.spare(), TreeMap::new, Collectors.toList()));
+        List<String> sentences = new ArrayList<>();
+        serving.forEach((less, alike) -> {
+            boolean areAll = alike.size() == all && all > 1;
+            int nodes = -less;
+            sentences.add(
+                    nodes == 0
+                            ? (areAll ? "No group can" : names(alike) + " can't")
+                                    + " lose another node: writes would wait."
+                            : (areAll ? "Each group" : names(alike)) + " can lose " + nodes + " more node"
+                                    + (nodes == 1 ? "." : "s."));
+        });
+        groups.stream()
+                .filter(group -> !group.quorum.isServing())
+                .map(FaultTolerance::waits)
+                .forEach(sentences::add);
+        return sentences;
+    }
+
+    /** All that is known of a group whose program tells no roles. */
+    public static String untold(QuorumHealth quorum) {
+        return quorum.together() + " of " + quorum.members()
+                + " nodes run and reach each other; the program tells no roles";
+    }
+
+    private String waits() {
+        if (quorum.isUntold()) {
+            return untold(quorum) + ".";
+        } else if (quorum.spare() >= 0) {
+            return group + " has no leader: writes wait until one is elected.";
+        }
+        if (!walls.isEmpty()) {
+            return group + " has no majority, so writes wait; " + walls + ".";
+        }
+        String there = quorum.together() == 0 ? "none" : "only " + quorum.together();
+        return group + " has lost its majority: " + there + " of " + quorum.members()
+                + (quorum.members() == 1 ? " node" : " nodes") + (quorum.together() > 1 ? " are" : " is")
+                + " available. Writes wait for "
+                + -quorum.spare() + " more.";
+    }
+
+    private static String names(List<FaultTolerance> groups) {
+        Function<List<FaultTolerance>, String> joined =
+                some -> some.stream().map(FaultTolerance::group).collect(Collectors.joining(", "));
+        return groups.size() <= NAMES_MOST
+                ? joined.apply(groups)
+                : joined.apply(groups.subList(0, NAMES_MOST)) + " and " + (groups.size() - NAMES_MOST) + " others";
+    }
+}

@@ -1,0 +1,18 @@
+package kvctl.cli.core.options;
+
+import kvctl.text.Durations;
+import kvctl.text.UserException;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.TypeConversionException;
+
+/** Durations in the words of a command, as milliseconds. */
+public final class DurationConverter implements ITypeConverter<Long> {
+    @Override
+    public Long convert(String text) {
+        try {
+            return Durations.parseMs(text);
+        } catch (UserException e) {
+            throw new TypeConversionException(e.getMessage() + " hint: " + e.hint());
+        }
+    }
+}

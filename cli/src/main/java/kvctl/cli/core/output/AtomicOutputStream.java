@@ -1,0 +1,81 @@
+package kvctl.cli.core.output;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import kvctl.protocol.SymbolicLinks;
+
+/** A file that gets its name when it is whole, so that an older one stays there until then. Only its owner may read it. */
+public final class AtomicOutputStream extends OutputStream {
+    private final OutputStream out;
+    private final Path file;
+    private final Path beside;
+    private final FileChannel channel;
+
+    private AtomicOutputStream(OutputStream out, Path file, Path beside, FileChannel channel) {
+        this.out = out;
+        this.file = file;
+        this.beside = beside;
+        this.channel = channel;
+    }
+
+    /** Starts a replacement for the file. A symbolic link is kept, and its target is replaced. */
+    public static AtomicOutputStream to(Path path) throws IOException {
+        if (isStream(path)) {
+            return new AtomicOutputStream(Files.newOutputStream(path, StandardOpenOption.APPEND), null, null, null);
+        }
+        Path file = SymbolicLinks.resolve(path);
+        Path folder = file.toAbsolutePath().getParent();
+        Path beside = Files.createTempFile(folder, file.getFileName() + ".", ".part");
+        FileChannel channel = FileChannel.open(beside, StandardOpenOption.WRITE);
+        return new AtomicOutputStream(Channels.newOutputStream(channel), file, beside, channel);
+    }
+
+    /**
+     * Returns whether the path is written in place instead of being replaced: a device, a pipe, or an open file descriptor, which is a link
+     * to a regular file if the shell redirected it to one.
+     */
+    public static boolean isStream(Path path) {
+        return Files.exists(path)
+                && (!Files.isRegularFile(path)
+                        || path.toString().matches("/dev/std(out|err)|/(dev|proc/[^/]+)/fd/[0-9]+"));
+    }
+
+    @Override
+    public void write(int b) throws IOException {
+        out.write(b);
+    }
+
+    @Override
+    public void write(byte[] bytes, int offset, int length) throws IOException {
+        out.write(bytes, offset, length);
+    }
+
+    @Override
+    public void flush() throws IOException {
+        out.flush();
+    }
+
+    /** That was all: makes the file durable under its name. */
+    public void end() throws IOException {
+        flush();
+        if (channel != null) {
+            channel.force(true);
+            Files.move(beside, file, StandardCopyOption.REPLACE_EXISTING, StandardCopyOption.ATOMIC_MOVE);
+        }
+    }
+
+    /** Deletes what has no end. */
+    @Override
+    public void close() throws IOException {
+        out.close();
+        if (beside != null) {
+            Files.deleteIfExists(beside);
+        }
+    }
+}

@@ -1,0 +1,121 @@
+package kvctl.cluster.view;
+
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
+
+/**
+ * Groups that have no leader because too few of their nodes remember what they held. They never will again, unless a node
+ * that does not answer does.
+ *
+ * @param groups their names
+ * @param keepers for each of them that holds keys, the node with the most of what is left; empty if nothing is
+ * @param silent nodes of these groups that do not answer: what they have is not known
+ */
+public record LostQuorums(List<String> groups, List<String> keepers, List<String> silent) {
+    static LostQuorums of(ClusterView view) {
+        List<ShardMap.Group> lost = view.groups().stream()
+                .filter(group -> view.leader(group.groupId()) == null
+                        && 2
+                                        * replicas(view, group)
+                                                .filter(LostQuorums::isEmpty)
+                                                .count()
+                                >= group.nodeIds().size())
+                .toList();
+        return new LostQuorums(
+                lost.stream().map(ShardMap.Group::name).toList(),
+                lost.stream()
+                        .filter(group -> group.groupId() != ShardMap.CONTROLLER)
+                        .flatMap(group -> keeper(view.nodes(), group.groupId()).stream())
+                        .map(node -> node.place().name())
+                        .distinct()
+                        .toList(),
+                lost.stream()
+                        .flatMap(group -> group.nodeIds().stream())
+                        .map(view::node)
+                        .filter(Objects::nonNull)
+                        .filter(node -> !node.isUp())
+                        .map(node -> node.place().name())
+                        .distinct()
+                        .toList());
+    }
+
+    private static boolean isEmpty(NodeStatus.Replica replica) {
+        return replica.is(Role.FORGETFUL) || replica.is(Role.WIPED);
+    }
+
+    private static Stream<NodeStatus.Replica> replicas(ClusterView view, ShardMap.Group group) {
+        return view.nodes().stream().map(node -> node.replica(group.groupId())).filter(replica -> replica != null);
+    }
+
+    /** Of these nodes the one with the most of a group's data. */
+    public static Optional<ClusterView.Node> keeper(List<ClusterView.Node> nodes, int groupId) {
+        return nodes.stream()
+                .filter(node -> node.replica(groupId) != null && !isEmpty(node.replica(groupId)))
+                .max(Comparator.comparingLong(node -> node.replica(groupId).lastApplied()));
+    }
+
+    public boolean isNothing() {
+        return groups.isEmpty();
+    }
+
+    /** No node can come back that would help. */
+    public boolean isForGood() {
+        return !isNothing() && silent.isEmpty();
+    }
+
+    public String text() {
+        String names = String.join(", ", groups);
+        String most =
+                names + (groups.size() == 1 ? " has lost most of its disks. " : " have lost most of their disks. ");
+        if (!silent.isEmpty()) {
+            return most + "Start " + String.join(", ", silent) + " first: " + (silent.size() == 1 ? "it" : "they")
+                    + " may still have the data.";
+        }
+        return keepers.isEmpty()
+                ? "The data of " + names + " is lost for good: too few nodes still have a copy."
+                : most + String.join(", ", keepers) + " still " + (keepers.size() == 1 ? "has a copy" : "have copies")
+                        + ", perhaps without the latest writes.";
+    }
+
+    /**
+     * The commands that help, and what they cost.
+     *
+     * @param cluster its name, or its address if it does not run on this machine
+     */
+    public String wayOut(String cluster) {
+        if (cluster.contains(":")) {
+            return wayOutElsewhere(cluster);
+        }
+        if (!silent.isEmpty()) {
+            return "kvctl start " + String.join(" ", silent);
+        }
+        String file = cluster + ".backup";
+        return keepers.isEmpty()
+                ? "kvctl cluster down " + cluster
+                        + " --purge, then kvctl cluster up starts again empty; first save the other groups, because "
+                        + "this deletes their data, too"
+                : "save it and load it into a new cluster (add -f FILE to cluster up if a topology describes this one):\n  kvctl backup "
+                        + file + " --from "
+                        + String.join(",", keepers) + "\n  kvctl cluster down " + cluster
+                        + " && kvctl cluster up --name "
+                        + cluster + "-2 --detach && kvctl restore " + file;
+    }
+
+    private String wayOutElsewhere(String address) {
+        if (!silent.isEmpty()) {
+            return "start " + String.join(", ", silent) + " on "
+                    + (silent.size() == 1 ? "its machine" : "their machines");
+        }
+        String anew = "start all nodes with empty data directories and a new cluster name, and restore ";
+        return keepers.isEmpty()
+                ? anew + "the last backup"
+                : "save it with 'kvctl -c " + address + " backup rest.backup --from " + String.join(",", keepers)
+                        + "', then " + anew + "that file";
+    }
+}

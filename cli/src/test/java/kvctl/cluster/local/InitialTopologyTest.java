@@ -1,0 +1,85 @@
+package kvctl.cluster.local;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.ShardMap;
+import org.junit.jupiter.api.Test;
+
+class InitialTopologyTest {
+    private static final Topology THREE = Topology.defaults("t", 3, 2, 7101);
+
+    private static List<String> shape(Topology topology) {
+        List<String> lines = new java.util.ArrayList<>();
+        topology.nodes().forEach(node -> lines.add(node.id() + " " + node.name() + " " + node.port()));
+        lines.add("controller " + topology.controller());
+        topology.groups().forEach(group -> lines.add(group.id() + " " + group.name() + " " + group.nodeIds()));
+        return lines;
+    }
+
+    @Test
+    void aTopologyWhoseNodesStayedIsLeftAsItIs() {
+        Topology own = Topology.parse("t", """
+                cluster: t
+                nodes: { a: { heap: 96m }, b: , c: }
+                controller: [c, a]
+                groups: { g: [c, b], h: [b] }
+                """);
+        assertThat(InitialTopology.of(own)).isEqualTo(own);
+        assertThat(InitialTopology.of(own, own.shardMap())).isEqualTo(own);
+    }
+
+    @Test
+    void whoCameBeginsItAndTakesThePlaceOfWhoWent() {
+        Topology grown = THREE.adding(4, "n4", "127.0.0.1", 7104);
+        assertThat(shape(InitialTopology.of(grown)))
+                .containsExactly(
+                        "1 n1 7101",
+                        "2 n2 7102",
+                        "3 n3 7103",
+                        "4 n4 7104",
+                        "controller [1, 2, 3]",
+                        "1 g1 [1, 2, 3]",
+                        "2 g2 [1, 2, 3]");
+        Topology other =
+                grown.adding(5, "n5", "127.0.0.1", 7105).removing(1).removing(2).adding(6, "n1", "127.0.0.1", 7106);
+        assertThat(InitialTopology.of(other).nodes())
+                .noneMatch(Topology.Node::added)
+                .noneMatch(Topology.Node::removed);
+        assertThat(shape(InitialTopology.of(other)))
+                .containsExactly(
+                        "1 n3 7103",
+                        "2 n4 7104",
+                        "3 n5 7105",
+                        "4 n1 7106",
+                        "controller [1, 2, 3]",
+                        "1 g1 [1, 2, 3]",
+                        "2 g2 [1, 2, 4]");
+        assertThat(shape(InitialTopology.of(THREE.removing(2))))
+                .containsExactly("1 n1 7101", "2 n3 7103", "controller [1, 2]", "1 g1 [1, 2]", "2 g2 [1, 2]");
+    }
+
+    @Test
+    void groupsThatJoinedAndLeftAreAsTheyAreNow() {
+        Topology recorded = THREE.adding(4, "n4", "127.0.0.1", 7104).removing(2);
+        ShardMap now = new ShardMap(
+                9,
+                4,
+                "t",
+                new int[16],
+                new int[16],
+                List.of(
+                        new ShardMap.Group(0, "controller", List.of(1, 3, 4), 1),
+                        new ShardMap.Group(3, "g3", List.of(3, 4), 0),
+                        new ShardMap.Group(1, "g1", List.of(1, 3, 4), 0)),
+                List.of(
+                        new ShardMap.Node(4, "n4", "127.0.0.1", 7104),
+                        new ShardMap.Node(1, "n1", "127.0.0.1", 7101),
+                        new ShardMap.Node(3, "n3", "127.0.0.1", 7103)),
+                ShardMap.Steering.FREE);
+        assertThat(shape(InitialTopology.of(recorded, now)))
+                .containsExactly(
+                        "1 n1 7101", "2 n3 7103", "3 n4 7104", "controller [1, 2, 3]", "1 g1 [1, 2, 3]", "2 g3 [2, 3]");
+    }
+}

@@ -1,0 +1,46 @@
+package kvctl.cluster.local;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Which directory a running stage belongs to. */
+class ProgramHostDirTest {
+    @TempDir
+    Path temp;
+
+    private ProgramHostDir stage;
+
+    @BeforeEach
+    void recordAStage() throws IOException {
+        stage = stageIn(temp.resolve("home"));
+        stage.write(ProcessRef.self());
+    }
+
+    /** The next start of a node would start a second stage otherwise. */
+    @Test
+    void aStageIsFoundThroughALinkToItsHome() throws IOException {
+        ProgramHostDir linked = stageIn(Files.createSymbolicLink(temp.resolve("link"), temp.resolve("home")));
+        assertThat(linked.process()).contains(ProcessRef.self());
+        linked.write(ProcessRef.self());
+        assertThat(stage.process()).contains(ProcessRef.self());
+    }
+
+    @Test
+    void aCopyOfTheDirectoryHasNoStage() throws IOException {
+        ProgramHostDir copy = stageIn(temp.resolve("copy"));
+        Files.copy(
+                stage.root().resolve("process.properties"),
+                Files.createDirectories(copy.root()).resolve("process.properties"));
+        assertThat(copy.process()).isEmpty();
+    }
+
+    private static ProgramHostDir stageIn(Path home) {
+        return ProgramHostDir.of(ClusterDir.of(home, "program"));
+    }
+}

@@ -1,0 +1,69 @@
+package kvctl.cluster.process;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.local.ProcessRef.Life;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+final class ProcessFreezerTest {
+    private static final Duration PATIENCE = Duration.ofSeconds(60);
+
+    private Process process;
+    private ProcessRef ref;
+
+    @BeforeEach
+    void start() throws Exception {
+        process = new ProcessBuilder("sleep", "100").start();
+        ref = ProcessRef.of(process.pid()).orElseThrow();
+    }
+
+    @AfterEach
+    void end() {
+        process.destroyForcibly();
+    }
+
+    @Test
+    void lastsUntilItIsClosed() throws Exception {
+        assertThat(ref.isStill()).isFalse();
+        try (ProcessFreezer standstill = new ProcessFreezer(List.of(new ProcessRef(999_999_999, 0, ""), ref))) {
+            assertThat(ref.isStill()).isTrue();
+            assertThat(standstill.ms()).isNotNegative();
+        }
+        assertThat(ref.life()).isEqualTo(Life.RUNNING);
+    }
+
+    @Test
+    void endsAlsoWithItsMakerHoweverThatEnds() throws Exception {
+        Process maker = new ProcessBuilder(
+                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                        "-cp",
+                        System.getProperty("java.class.path"),
+                        Maker.class.getName(),
+                        Long.toString(process.pid()))
+                .inheritIO()
+                .start();
+        try {
+            await().atMost(PATIENCE).until(() -> ref.life() == Life.PAUSED);
+        } finally {
+            maker.destroyForcibly().waitFor();
+        }
+        await().atMost(PATIENCE).until(() -> ref.life() == Life.RUNNING);
+    }
+
+    /** Stops a process and never lets it go on. */
+    static final class Maker {
+        private Maker() {}
+
+        public static void main(String[] args) throws Exception {
+            new ProcessFreezer(List.of(ProcessRef.of(Long.parseLong(args[0])).orElseThrow()));
+            Thread.sleep(100_000);
+        }
+    }
+}
