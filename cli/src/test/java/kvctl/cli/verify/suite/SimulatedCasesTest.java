@@ -68,7 +68,7 @@ final class SimulatedCasesTest {
                     })
                     .cause()
                     .satisfies(found ->
-                            assertThat(found.getClass().getSimpleName()).isIn("Failed", "Breach"));
+                            assertThat(found.getClass().getSimpleName()).isIn("Failed", "RuleViolation"));
         }
     }
 }
