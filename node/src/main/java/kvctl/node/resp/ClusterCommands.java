@@ -16,13 +16,19 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 
-/** The cluster in the words of Redis Cluster. */
+/**
+ * Implements the {@code CLUSTER} subcommands, which describe the kvctl cluster in Redis Cluster terms: slots, masters
+ * and replicas.
+ */
 final class ClusterCommands {
     private final Gateway node;
 
     /**
-     * @param view with the leaders; of a group without a known one any node that can be reached and will find it
-     * @param leaderless those groups
+     * The result of looking up the leaders of all groups that own shards.
+     *
+     * @param slotMap the slots and their leaders. A group without a known leader is represented by any reachable node,
+     *     which forwards commands once there is a leader.
+     * @param leaderless the ids of the groups without a known leader
      */
     private record Found(SlotMap view, Set<Integer> leaderless) {}
 
@@ -43,12 +49,15 @@ final class ClusterCommands {
         };
     }
 
-    /** Redis's ids have 40 digits. */
+    /** Formats a node id as a Redis Cluster node id, which has 40 hexadecimal digits. */
     private static String id(int nodeId) {
         return "%040x".formatted(nodeId);
     }
 
-    /** Whether each node answers for all. */
+    /**
+     * Returns true in proxy mode, in which every node serves all keys instead of redirecting clients with
+     * {@code MOVED}.
+     */
     static boolean isProxy(Gateway node) {
         return node.topology().service().redis() == Topology.RedisRoute.PROXY;
     }
@@ -58,12 +67,17 @@ final class ClusterCommands {
         return group != null && group.leaderId() == node.node().id();
     }
 
-    /** The leaders may be others than the client knows. */
+    /**
+     * Returns true if a leader or shard owner has changed since the client connected or last requested the slot map.
+     */
     static boolean isBehind(Gateway node, RespSession caller) {
         return caller.knownChanges != node.changes();
     }
 
-    /** Id of the node whose replica this one is, as far as is known here; 0: it is a master. */
+    /**
+     * Returns the id of the master that this node is reported to replicate, based on its local shard map, or 0 if this
+     * node is a master.
+     */
     static int master(Gateway node) {
         ShardMap map = node.map();
         Map<Integer, Integer> leaders = new TreeMap<>();
@@ -74,7 +88,9 @@ final class ClusterCommands {
                 : SlotMap.of(map, leaders, node::reaches).masterOf(node.node().id());
     }
 
-    /** The view that clients are to go by. */
+    /**
+     * Replies with the slot map that clients should use for routing, and records that this session has requested it.
+     */
     private CompletableFuture<Reply> view(RespSession caller, Function<SlotMap, Reply> told) {
         caller.hasAsked = true;
         caller.knownChanges = node.changes();
@@ -110,7 +126,10 @@ final class ClusterCommands {
                 .orElse(node.node().id());
     }
 
-    /** Nodes that are gone are left out: clients then send what they have for them elsewhere, instead of waiting. */
+    /**
+     * Returns the ids of the reachable nodes. Unreachable nodes are omitted so that clients reroute the commands queued
+     * for them instead of waiting.
+     */
     private List<Integer> reached() {
         return node.map().nodes().stream()
                 .map(ShardMap.Node::nodeId)
@@ -141,7 +160,10 @@ final class ClusterCommands {
         out.array(0);
     }
 
-    /** One for each master: some clients keep one only. */
+    /**
+     * Builds the {@code CLUSTER SHARDS} reply. It has one entry per master, because some clients keep only one entry
+     * for each.
+     */
     private Reply shards(SlotMap view) {
         return out -> {
             out.array(view.leaders().size());
@@ -182,7 +204,10 @@ final class ClusterCommands {
         out.number(0);
     }
 
-    /** A line for each: id, address, flags, master, pings, epoch, link, slots. */
+    /**
+     * Builds the {@code CLUSTER NODES} reply, with one line per node: id, address, flags, master, ping times, epoch,
+     * link state and slots.
+     */
     private Reply nodes(SlotMap view) {
         StringBuilder text = new StringBuilder();
         for (int nodeId : reached()) {

@@ -6,7 +6,7 @@ import kvctl.node.resp.command.RedisCommand;
 /**
  * A parsed command with a valid number of arguments.
  *
- * @param words the name of the command, then its arguments
+ * @param args the name of the command, followed by its arguments
  */
 record Command(RedisCommand verb, byte[][] words) {
     /** Returns the first key of a command that has one. */

@@ -7,7 +7,10 @@ import kvctl.node.net.Gateway;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
 
-/** Commands by which a client introduces itself. */
+/**
+ * Implements the Redis commands that concern the connection itself, such as {@code HELLO}, {@code AUTH},
+ * {@code SELECT}, {@code CLIENT} and {@code PING}.
+ */
 final class ConnectionCommands {
     private static final String NO_PASSWORD =
             "ERR AUTH <password> called without any password configured for the default"
@@ -15,7 +18,7 @@ final class ConnectionCommands {
     private static final String WRONG = "WRONGPASS invalid username-password pair or user is disabled.";
     private static final String SYNTAX = "ERR syntax error";
 
-    /** The connection keeps it as long as it lives (HAZARDS A1). */
+    /** Limit on client and library names, which stay in memory for the lifetime of the connection (HAZARDS A1). */
     private static final int NAME_MAX_BYTES = 128;
 
     private static final Reply TOO_LONG = Reply.error("ERR a name has at most " + NAME_MAX_BYTES + " bytes");
@@ -60,9 +63,10 @@ final class ConnectionCommands {
     }
 
     /**
-     * Where data needs no token, a password that clients were given is answered as by a Redis server without one: they go on.
+     * Authenticates the session with a token. If data access needs no token, an unknown password gets the same reply as
+     * from a Redis server without a password, so that clients configured with one can continue.
      *
-     * @param user null if only a password was sent
+     * @param user the user name, or null if only a password was sent
      */
     private Reply auth(byte[] user, byte[] token) {
         Access access = node.access();
@@ -162,7 +166,7 @@ final class ConnectionCommands {
                                         caller.library,
                                         caller.libraryVersion));
             case "NO-EVICT/3", "NO-TOUCH/3" -> Reply.OK;
-            case "TRACKING/4" -> // Nothing is tracked until CLIENT CACHING asks for it, which is refused.
+            case "TRACKING/4" -> // OPTIN tracks nothing without CLIENT CACHING, which is rejected.
                 RedisCommand.upper(words[2]).equals("ON")
                                 && RedisCommand.upper(words[3]).equals("OPTIN")
                         ? Reply.OK
@@ -182,7 +186,7 @@ final class ConnectionCommands {
         return Reply.OK;
     }
 
-    /** Redis's own words for it. */
+    /** Returns the error for an unknown subcommand, worded as in Redis. */
     static Reply unknownPart(String command, byte[] part) {
         return Reply.error("ERR unknown subcommand or wrong number of arguments for '" + RespDispatcher.shown(part)
                 + "'. Try COMMAND DOCS " + command + ".");

@@ -13,9 +13,12 @@ import kvctl.protocol.Ack;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 
-/** {@code FLUSHALL}: deletes the keys of one shard after the other, each for itself. */
+/**
+ * Implements {@code FLUSHALL} and {@code FLUSHDB}. It goes through the shards in order and deletes each key separately,
+ * so the command is not atomic.
+ */
 final class Flush {
-    /** Others have theirs in between. */
+    /** The number of keys deleted per batch. Requests of other clients run between batches. */
     private static final int KEYS_AT_A_TIME = 64;
 
     private static final byte[] BEGINNING = {};
@@ -28,7 +31,10 @@ final class Flush {
     private final RespSession caller;
     private final BitSet shards;
 
-    /** A delete was sent: the command has not just failed then (HAZARDS E10). */
+    /**
+     * True once a delete has been sent. A later failure is then reported as an unknown outcome, not as a failure
+     * without effect (HAZARDS E10).
+     */
     private boolean isBegun;
 
     private Flush(Gateway node, RespSession caller, BitSet shards) {
@@ -37,7 +43,11 @@ final class Flush {
         this.shards = shards;
     }
 
-    /** @param visible the shards whose keys {@code KEYS} and {@code SCAN} return on this connection */
+    /**
+     * Checks the arguments and the scope of the flush command, then deletes the keys.
+     *
+     * @param visible the shards whose keys {@code KEYS} and {@code SCAN} return on this connection
+     */
     static CompletableFuture<Reply> run(Gateway node, RespSession caller, BitSet visible, byte[][] words) {
         boolean isPlain = words.length == 1
                 || words.length == 2 && List.of("SYNC", "ASYNC").contains(RedisCommand.upper(words[1]));

@@ -2,9 +2,15 @@ package kvctl.node.resp;
 
 import java.util.Arrays;
 
-/** Patterns as Redis has them: {@code *}, {@code ?}, {@code [a-c]}, {@code [^x]}, and a backslash before what stands for itself. */
+/**
+ * A Redis glob pattern. It supports {@code *}, {@code ?}, {@code [a-c]}, {@code [^x]}, and a backslash that escapes the
+ * next character.
+ */
 final class Glob {
-    /** Longest pattern that is taken: it may be tried at each byte of each key. */
+    /**
+     * The maximum pattern length. It bounds the cost of matching, because the pattern may be tried at every byte of
+     * every key.
+     */
     static final int MAX_BYTES = 256;
 
     private final byte[] pattern;
@@ -17,7 +23,7 @@ final class Glob {
         return pattern.length;
     }
 
-    /** What all that match begin with. */
+    /** Returns the literal prefix of the pattern, with which every matching key starts. */
     byte[] prefix() {
         int length = 0;
         while (length < pattern.length && "*?[\\".indexOf(pattern[length]) < 0) {
@@ -26,7 +32,10 @@ final class Glob {
         return Arrays.copyOf(pattern, length);
     }
 
-    /** Takes time in proportion to pattern times text: only the last star is tried again. */
+    /**
+     * Returns true if the pattern matches the whole text. Only the most recent {@code *} is backtracked, so the time is
+     * at most proportional to the pattern length times the text length.
+     */
     boolean matches(byte[] text) {
         int p = 0;
         int t = 0;
@@ -53,7 +62,10 @@ final class Glob {
         return p == pattern.length;
     }
 
-    /** Where the pattern goes on if its part at this place matches the byte; -1 if it does not. */
+    /**
+     * Matches the pattern element at index {@code at} against one byte. Returns the index of the next element, or -1 if
+     * the byte does not match.
+     */
     private int matchOne(int at, byte b) {
         byte c = pattern[at];
         if (c == '?') {

@@ -22,8 +22,9 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.Txn;
 
 /**
- * Turns a command on keys into requests of the client inside the node. Most writes are a {@link OptimisticTxnRunner}. The commands that take
- * keys of any shards treat each key separately.
+ * Translates one Redis key command into requests of the node's embedded client. Most writes run as an optimistic
+ * transaction through {@link OptimisticTxnRunner}. Commands that accept keys from different shards process each key
+ * separately.
  */
 final class KeyRequests {
     private final Gateway node;
@@ -31,15 +32,15 @@ final class KeyRequests {
     private final long sinceMs;
     private final KeyLockQueue turns;
 
-    /** Gives up when the command has to be answered, or nobody waits for it. */
+    /** The embedded client. It stops retrying at the command's deadline, or when the connection is closed. */
     private KvClient client;
 
     /**
-     * The requests of one command.
+     * Creates the executor for one command.
      *
-     * @param caller where it came from
-     * @param sinceMs when
-     * @param turns of all commands of the node
+     * @param session the connection that sent the command
+     * @param startMs when the command's time limit started
+     * @param keyLocks the per-key locks shared by all commands on this node
      */
     KeyRequests(Gateway node, RespSession caller, long sinceMs, KeyLockQueue turns) {
         this.node = node;
@@ -49,7 +50,11 @@ final class KeyRequests {
         this.client = node.client(caller.channel, sinceMs);
     }
 
-    /** @param here a read may be answered with what a replica here has */
+    /**
+     * Executes a key command and returns its reply.
+     *
+     * @param allowStale whether a read may be served by a local replica, whose data may be stale
+     */
     CompletableFuture<Reply> run(RedisCommand verb, byte[][] words, boolean here) {
         byte[] key = words[1];
         Function<byte[], CompletableFuture<Result>> get = here ? this::getHere : this::get;
@@ -100,7 +105,11 @@ final class KeyRequests {
         return each(0, words.length - 1, read, () -> false).thenApply(done -> Reply.OK);
     }
 
-    /** @param givenBytes of the words that the client sent for it */
+    /**
+     * Creates a runner that executes this command as an optimistic transaction.
+     *
+     * @param requestBytes the size of the arguments that the client sent for the command
+     */
     OptimisticTxnRunner drafting(long givenBytes) {
         return new OptimisticTxnRunner(node, turns, client, sinceMs, givenBytes);
     }
@@ -122,14 +131,18 @@ final class KeyRequests {
         return client.with(replica).getAsync(key);
     }
 
-    /** Regardless of the topology: only what is applied has a length, or tells whether there was anything to delete. */
+    /**
+     * Returns a client that waits for a quorum regardless of the topology's {@code ack} setting. Only an applied write
+     * can report the new length of a value, or whether a deleted key existed.
+     */
     private KvClient sure() {
         return client.with(Ack.QUORUM);
     }
 
     /**
-     * Does something to keys, by their place in the command, some at a time and until it is over. Each time they
-     * have the time of a command: to do the same to them once more does no harm.
+     * Sends one request per key, identified by its position in the command, in batches until all are done or
+     * {@code shouldStop} is true. Each batch gets a fresh time limit, which is safe because these requests are
+     * idempotent.
      */
     private CompletableFuture<Void> each(
             int from, int count, IntFunction<CompletableFuture<?>> ask, BooleanSupplier over) {
@@ -141,7 +154,7 @@ final class KeyRequests {
                         : each(to, count, ask, over));
     }
 
-    /** How many of the keys there are, or were; of their values nothing is kept. */
+    /** Replies with the number of the given keys that exist. Their values are not retained. */
     private CompletableFuture<Reply> count(byte[][] words, Function<byte[], CompletableFuture<Result>> ask) {
         int[] count = new int[1];
         return each(
@@ -165,8 +178,9 @@ final class KeyRequests {
     }
 
     /**
-     * The values that an MGET has found. Until it is answered they count as answers that wait to be read; when there are too
-     * many it gives up, because others may wait for the same room with half of their values (HAZARDS A1).
+     * Collects the values of an {@code MGET}. Until the command is answered, they count against the memory budget for
+     * unread responses. If they grow too large the command fails instead of waiting, because other half-finished
+     * commands may be waiting for the same memory (HAZARDS A1).
      */
     private final class Values {
         Reply[] found;
@@ -198,7 +212,10 @@ final class KeyRequests {
         }
     }
 
-    /** Sets all keys at once if one transaction can hold them, and the cluster takes transactions. */
+    /**
+     * Executes {@code MSET}: atomically if the keys fit in one transaction and the cluster accepts transactions,
+     * otherwise key by key.
+     */
     private CompletableFuture<Reply> setAll(byte[][] words) {
         List<byte[]> keys = RedisCommand.MSET.keys(words);
         if (keys.size() > Limits.TXN_STEPS_MAX
@@ -219,7 +236,11 @@ final class KeyRequests {
                 written -> Reply.OK);
     }
 
-    /** @param tell makes the reply from the number of keys that were there, or are now */
+    /**
+     * Sends {@code count} independent writes in batches, and stops after the first batch in which a write fails.
+     *
+     * @param toReply builds the reply from the number of keys that were deleted or written
+     */
     private CompletableFuture<Reply> writeAll(
             int count, IntFunction<CompletableFuture<Result>> write, IntFunction<Reply> tell) {
         Writes writes = new Writes();
@@ -227,7 +248,7 @@ final class KeyRequests {
                 .thenApply(over -> writes.failure == null ? tell.apply(writes.found) : writes.problem(count));
     }
 
-    /** How the writes of one command have ended, each for itself. */
+    /** Collects the outcomes of the independent writes of a multi-key command. */
     private static final class Writes {
         int found;
         KvException failure;
@@ -243,7 +264,10 @@ final class KeyRequests {
             return null;
         }
 
-        /** Once a key is written the command has not just failed (HAZARDS E10). */
+        /**
+         * Returns the error for a failed multi-key write. Once any key has been written, the error is {@code UNKNOWN},
+         * because the command has had an effect (HAZARDS E10).
+         */
         Reply problem(int count) {
             String some = "UNKNOWN at least " + answered + " of " + count + " keys were written: ";
             return answered == 0 ? Reply.of(failure) : Reply.error(some + failure.getMessage());

@@ -27,9 +27,10 @@ import kvctl.node.resp.command.Reply;
 import kvctl.node.resp.command.RespWriter;
 
 /**
- * Executes the commands of one connection so that they take effect in the order sent (HAZARDS E13). A command starts when the
- * previous one is answered, because groups have independent logs and the client inside the node may retry any request. Only
- * the commands of one {@linkplain RespDispatcher#runBatch batch} overlap. Input is read at most one batch ahead (HAZARDS A1).
+ * Executes the commands of one RESP connection so that they take effect in the order sent (HAZARDS E13). A command
+ * starts only when the previous one has been answered, because groups have independent logs and the node's embedded
+ * client may retry any request. Only the commands of one {@linkplain RespDispatcher#runBatch batch} overlap. Input is
+ * read at most one batch ahead (HAZARDS A1).
  */
 final class Pipeline extends ChannelInboundHandlerAdapter {
     private static final int FIRST_BATCH_LIMIT = 4;
@@ -45,7 +46,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
     private final RespDispatcher door;
     private final RespReader reader = new RespReader();
 
-    /** The commands that are parsed and not started. */
+    /** The commands that have been parsed but not yet started. */
     private final ArrayDeque<Step> waiting = new ArrayDeque<>();
 
     private ChannelHandlerContext ctx;
@@ -57,46 +58,57 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
 
     private boolean running;
 
-    /** Doubles while whole batches are answered, and shrinks when they are not, so that few reads are wasted. */
+    /**
+     * The maximum size of the next batch. It doubles while batches are answered completely and shrinks when they are
+     * not, so that few reads are wasted.
+     */
     private int batchLimit = FIRST_BATCH_LIMIT;
 
     /** True if the last command failed at its deadline. */
     private boolean timedOut;
 
-    /** When bytes came last. */
+    /** When bytes were last received on the connection. */
     private long readMs;
 
-    /** When a command was done last. */
+    /** When a command last completed without timing out. */
     private long doneMs = Long.MIN_VALUE;
 
     private int claimed;
     private boolean claiming;
 
-    /** When room was asked for the large command that is coming, and how long there was none. */
+    /**
+     * When memory was requested for the large command that is being received. {@link #memoryWaitMs} is how long the
+     * request had to wait.
+     */
     private long claimedMs;
 
     private long waitedMs;
 
-    /** Of the large command that is coming. */
+    /**
+     * The timer that closes the connection if a large command with reserved memory does not arrive completely in time.
+     */
     private Future<?> deadline;
 
     private boolean isStranger = true;
     private boolean pumping;
     private boolean ending;
 
-    /** Nothing more comes from there, but it may wait for answers still, as {@code printf ... | nc -N} does. */
+    /**
+     * True if the client has shut down its output. It may still be waiting for replies, as {@code printf ... | nc -N}
+     * does.
+     */
     private boolean halfClosed;
 
-    /** The node stops, and begins no more. */
+    /** True if the node is shutting down, so no further commands are started. */
     private boolean dismissed;
 
     /**
-     * A command in the pipeline.
+     * A command that is queued in the pipeline.
      *
-     * @param command null if {@code reply} is known without running it
-     * @param transaction of a {@code WATCH} or {@code EXEC}
-     * @param claimed the bytes of the node's memory budget that it has reserved
-     * @param arrivalMs when it was received
+     * @param command the command to run, or null if {@code reply} is known without running it
+     * @param transaction the transaction of a {@code WATCH} or {@code EXEC}, otherwise null
+     * @param reservedBytes the bytes of the node's memory budget that the command has reserved
+     * @param arrivalMs when the command was received
      */
     private record Step(Command command, Reply reply, Transaction transaction, int claimed, long arrivalMs) {
         RedisCommand.Kind kind() {
@@ -135,10 +147,13 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         pump();
     }
 
-    /** Begins what can be begun. */
+    /**
+     * Starts as many commands as possible, then flushes replies, applies backpressure, and closes the connection if it
+     * is finished.
+     */
     private void pump() {
         if (pumping) {
-            return; // A command was answered at once; the loop below goes on.
+            return; // Reentrant call from a command that completed synchronously; the outer loop continues.
         }
         pumping = true;
         boolean more = true;
@@ -159,7 +174,8 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         if (over && !ending && idle) {
             ending = true;
             flush();
-            ctx.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE); // Behind all others.
+            // The empty write closes the channel after all earlier replies have been sent.
+            ctx.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
         }
     }
 
@@ -185,7 +201,10 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         return true;
     }
 
-    /** Parses the next command, and more only after batchable ones: any other may change what the next one is allowed to do. */
+    /**
+     * Parses the next command. Reads further ahead only after batchable commands, because any other command may change
+     * what the following one is allowed to do.
+     */
     private void readAhead() {
         while (!claiming && (waiting.isEmpty() || waiting.peekLast().isBatchable() && waiting.size() < batchLimit)) {
             Step step = read();
@@ -226,7 +245,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         replies.exceptionally(failure -> Collections.nCopies(steps.size(), Reply.of(KvClient.failure(failure))))
                 .thenAccept(done -> finish(steps, done, sinceMs))
                 .exceptionally(broken -> {
-                    ctx.close(); // There is no other sign that an answer could not be written.
+                    ctx.close(); // Closing is the only way to tell the client that a reply could not be written.
                     return null;
                 });
     }
@@ -248,9 +267,10 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * Returns when the time limit of a command starts. For a write that is its arrival, or its client would time out and
-     * repeat it while it still runs (HAZARDS A4), but a long pipeline that makes progress counts from the previous reply. The same
-     * holds for a read after a timeout, or the reads of a pipeline would time out one after the other.
+     * Returns the time from which a command's time limit counts. For a write this is its arrival, because otherwise the
+     * client could time out and retry while the write is still running (HAZARDS A4). In a long pipeline that makes
+     * progress, the limit counts from the previous reply instead. The same rule applies to a read after a timeout, so
+     * that pipelined reads do not each wait for a full timeout in sequence.
      */
     private long sinceMs(Step step) {
         boolean countsFromArrival =
@@ -258,10 +278,13 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         return countsFromArrival ? Math.max(step.arrivalMs(), doneMs) : RealClock.nowMs();
     }
 
-    /** Writes the replies to a prefix of the steps, and returns the other steps to the queue. */
+    /**
+     * Writes the replies, which may cover only the first few of the given commands, and puts the unanswered commands
+     * back in the queue.
+     */
     private void finish(List<Step> steps, List<Reply> replies, long sinceMs) {
         running = false;
-        node.giveBack(steps.get(0).claimed()); // The steps of a larger batch have reserved nothing.
+        node.giveBack(steps.get(0).claimed()); // Commands in a batch of more than one never have reserved memory.
         if (ctx.isRemoved()) {
             return;
         }
@@ -293,7 +316,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         }
     }
 
-    /** Null: there is no whole command yet. */
+    /** Parses the next command from the input buffer. Returns null if no complete command is available yet. */
     private Step read() {
         try {
             while (in != null) {
@@ -340,7 +363,10 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         return step;
     }
 
-    /** Room for a large command. False: reading goes on when there is some. */
+    /**
+     * Reserves memory for a large command. Returns false if the command has to wait; reading then resumes when the
+     * reservation is granted or rejected.
+     */
     private boolean claim(int bytes) throws RespException {
         if (caller.role == Access.Role.NOBODY) {
             throw new RespException("unauthenticated bulk length");
@@ -357,7 +383,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
             reader.allow(bytes);
         } else {
             reader.giveUp(
-                    Reply.NO_ROOM); // A client that has room already must not wait for more: others may do the same.
+                    Reply.NO_ROOM); // Waiting while holding a reservation could deadlock with other clients.
         }
         return true;
     }
@@ -383,7 +409,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         }
     }
 
-    /** Null: the command can be run. */
+    /** Returns the error with which a command is rejected, or null if the command may run. */
     private Reply refusal(RedisCommand verb, byte[][] words) {
         if (verb == null) {
             return Reply.error(RespDispatcher.unknown(words));
@@ -403,12 +429,15 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         reply.to(new RespWriter(out, caller.three));
         if (out.readableBytes() > WRITE_BYTES) {
             ByteBuf full = out;
-            out = ctx.alloc().buffer(); // Before the write, which may call back here.
+            out = ctx.alloc().buffer(); // Replace the buffer first, because the write may call back into this handler.
             ctx.write(full);
         }
     }
 
-    /** Flushes the buffered replies now if the connection is idle. Otherwise they wait briefly, to share a system call. */
+    /**
+     * Flushes the buffered replies immediately if no command is running. Otherwise delays the flush briefly, so that
+     * several replies share one system call.
+     */
     private void scheduleFlush() {
         if (out != null && !running) {
             flush();
@@ -417,7 +446,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         }
     }
 
-    /** Sends a subscriber's message, behind the answers so far. */
+    /** Sends a pub/sub message to this subscriber, after all replies written so far. */
     ChannelFuture push(Reply message) {
         if (!ending) {
             write(message);
@@ -425,7 +454,10 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         return flush();
     }
 
-    /** Sends a subscriber's message whose last part is too large to be copied for each subscriber. */
+    /**
+     * Sends a pub/sub message whose payload is too large to copy for each subscriber. The shared payload is written in
+     * chunks after {@code head}.
+     */
     ChannelFuture push(Reply head, ChunkedContent rest) {
         ChannelFuture written = push(head);
         return ending ? written : ctx.writeAndFlush(rest);

@@ -27,28 +27,31 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Publish and subscribe. A message is an entry in the log of its channel's shard. A node with subscribers has one watch of all
- * messages, and hands each to those that want it. A subscriber gets every message or is disconnected: it is never left deaf.
- * Event loop only.
+ * Implements Redis publish/subscribe. A message is an entry in the Raft log of its channel's shard. A node with
+ * subscribers runs a single watch on all messages and delivers each one to the matching subscribers. A subscriber
+ * either receives every message or is disconnected; it never silently misses one. Used only on the event loop.
  */
 final class PubSub {
     private static final Logger LOG = LoggerFactory.getLogger(PubSub.class);
 
     private static final byte[] CRLF = {'\r', '\n'};
 
-    /** The size of a message that waits, beside its own bytes. */
+    /** The memory charged for each queued message in addition to its channel name and payload. */
     private static final int MESSAGE_BYTES = 512;
 
-    /** The subscriptions of all connections together (HAZARDS A1). */
+    /** Limit on the memory used by the subscriptions of all connections combined (HAZARDS A1). */
     private static final int SUBSCRIPTIONS_MAX_BYTES = 8 << 20;
 
-    /** The size of a subscription beside its name. */
+    /** The memory charged for each subscription in addition to its channel name or pattern. */
     private static final int SUBSCRIPTION_BYTES = 384;
 
-    /** Different patterns: each is tried on every message. */
+    /** Limit on distinct subscribed patterns, because each one is matched against every message. */
     private static final int PATTERNS_MAX = 256;
 
-    /** The watch outlives its last subscriber: clients that come and go would pile up the requests of closed watches. */
+    /**
+     * How long the message watch stays open after its last subscriber leaves. Without this delay, short-lived clients
+     * would pile up the pending requests of closed watches.
+     */
     private static final long LINGER_MS = 10_000;
 
     private final Gateway node;
@@ -60,14 +63,14 @@ final class PubSub {
     private Watch watch;
     private Future<?> lingering;
 
-    /** A channel or a pattern. */
+    /** The target of a subscription: a channel name or a glob pattern. */
     private record Name(ByteBuffer bytes, boolean isPattern) {
         int size() {
             return SUBSCRIPTION_BYTES + bytes.capacity();
         }
     }
 
-    /** A connection from its first SUBSCRIBE until it is closed. */
+    /** The subscription state of a connection, from its first {@code SUBSCRIBE} until it is closed. */
     private static final class Subscriber {
         final RespSession caller;
         final Set<Name> names = new LinkedHashSet<>();
@@ -84,8 +87,9 @@ final class PubSub {
     }
 
     /**
-     * The answer to a command that a subscriber gets in place of the usual one; null if there is none. Version 2 of the protocol
-     * can't tell messages from answers, so it allows only a few commands.
+     * Returns the reply that replaces a command's normal reply while the connection has subscriptions, or null if the
+     * command runs normally. RESP2 cannot distinguish messages from replies, so it allows a subscriber only a few
+     * commands.
      */
     Reply instead(RespSession caller, RedisCommand verb, byte[][] words) {
         if (caller.three || namesOf(caller).isEmpty()) {
@@ -104,7 +108,10 @@ final class PubSub {
         };
     }
 
-    /** No other command of the connection is under way, so a confirmation is written before the first message, and after the last. */
+    /**
+     * Executes a pub/sub command. No other command of the connection is in flight, so the subscribe confirmation is
+     * written before the first message, and the unsubscribe confirmation after the last.
+     */
     CompletableFuture<Reply> run(RespSession caller, RedisCommand verb, byte[][] words, long sinceMs) {
         if (verb == RedisCommand.PUBLISH) {
             Reply receivers = Reply.number(receivers(words[1]));
@@ -129,7 +136,7 @@ final class PubSub {
         return watching().begun().thenApply(begun -> subscribe(caller, verb, names));
     }
 
-    /** The number of subscriptions at this node that a message on this channel reaches. */
+    /** Returns the number of subscriptions on this node that match the given channel. */
     int receivers(byte[] channel) {
         return matches(channel).stream()
                 .mapToInt(name -> all(name).get(name).size())
@@ -159,7 +166,7 @@ final class PubSub {
         return subscriber == null ? Set.of() : subscriber.names;
     }
 
-    /** Null: there is room for all of them. */
+    /** Returns an error if the new subscriptions would exceed a limit, or null if all of them fit. */
     private Reply refusal(RespSession caller, List<Name> names) {
         long bytes = subscriptionBytes;
         int patternCount = patterns.size();
@@ -181,7 +188,8 @@ final class PubSub {
     }
 
     private Reply subscribe(RespSession caller, RedisCommand verb, List<Name> names) {
-        Reply refusal = refusal(caller, names); // Others may have taken the room while the watch began.
+        // Check again, because other clients may have subscribed while the watch was starting.
+        Reply refusal = refusal(caller, names);
         if (refusal != null || !caller.channel.isOpen()) {
             return refusal == null ? Reply.NIL : refusal;
         }
@@ -201,7 +209,11 @@ final class PubSub {
         return out -> confirmations.forEach(each -> each.to(out));
     }
 
-    /** @param named none: all channels, or all patterns */
+    /**
+     * Removes subscriptions and returns one confirmation for each.
+     *
+     * @param requested the channels or patterns to unsubscribe from; if empty, all channels or all patterns
+     */
     private Reply unsubscribe(RespSession caller, RedisCommand verb, List<Name> named, boolean isPattern) {
         Set<Name> own = namesOf(caller);
         List<Name> names = named.isEmpty()
@@ -242,7 +254,7 @@ final class PubSub {
         }
     }
 
-    /** Ends all subscriptions of a connection. */
+    /** Removes all subscriptions of a connection. */
     void leaveAll(RespSession caller) {
         List.copyOf(namesOf(caller)).forEach(name -> leave(subscribers.get(caller), name));
     }
@@ -256,7 +268,7 @@ final class PubSub {
     }
 
     private Watch watching() {
-        linger(); // The client may be gone when the watch has begun.
+        linger(); // The client may disconnect before the watch has started, which would leave the watch unused.
         Watch current = watch;
         if (current == null) {
             current = node.watcher().watch(KeyEvent.Scope.MESSAGES, new byte[0], null);
@@ -266,7 +278,7 @@ final class PubSub {
         return current;
     }
 
-    /** Ends the watch after a while, unless it has subscribers then. */
+    /** Restarts the timer that closes the message watch if it has no subscribers after {@link #WATCH_LINGER_MS}. */
     private void linger() {
         if (lingering != null) {
             lingering.cancel(false);
@@ -287,7 +299,9 @@ final class PubSub {
         }
     }
 
-    /** Takes the events one at a time, so that other connections get their turn in between. */
+    /**
+     * Delivers the watch's events one batch at a time, and yields the event loop to other connections between batches.
+     */
     private void follow(Watch followed) {
         followed.nextAsync()
                 .thenAccept(events -> {

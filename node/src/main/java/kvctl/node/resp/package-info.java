@@ -1,6 +1,7 @@
 /**
- * The node's RESP, the protocol of Redis. {@link kvctl.node.resp.RespDispatcher} is what connections get; {@code RespReader} makes
- * commands of bytes, {@code Pipeline} brings each to its answer in order, and the {@code ...Commands} are the groups
- * that Redis sorts them into. The commands on keys are in {@link kvctl.node.resp.command}.
+ * The node's server for RESP, the Redis protocol. {@link kvctl.node.resp.RespDispatcher} is the entry point for new
+ * connections. {@code RespReader} decodes bytes into commands, {@code Pipeline} executes the commands and replies in
+ * order, and the {@code ...Commands} classes correspond to the command groups of Redis. The commands that operate on
+ * keys are in {@link kvctl.node.resp.command}.
  */
 package kvctl.node.resp;
