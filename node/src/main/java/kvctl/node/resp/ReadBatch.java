@@ -21,20 +21,24 @@ import kvctl.node.resp.command.Reply;
 import kvctl.protocol.Response;
 
 /**
- * Runs consecutive single-key reads of a pipeline concurrently, and answers those that provably look as if they had run one
- * after the other:
+ * Runs consecutive single-key reads of a pipeline concurrently, and replies to those whose results are provably the
+ * same as if they had run sequentially:
  *
  * <ul>
- *   <li>The leading reads that one group served at non-decreasing log indexes. That log orders them.
- *   <li>The reads after them whose keys are unchanged in a second round, which starts when the first is complete. All these
- *       values were current between the rounds (the "double collect" of snapshot algorithms). One read per group is
- *       enough for that if it finds the group at the same log index.
+ * <li>The leading reads that one group served at non-decreasing log indexes. The group's log orders them.
+ * <li>The following reads whose keys are unchanged in a second round of reads, which starts when the first round is
+ *     complete. All these values were current between the rounds (the "double collect" of snapshot algorithms). One
+ *     read per group is enough if it finds the group at the same log index.
  * </ul>
  *
- * <p>A read that failed reveals nothing, so it needs no order. The caller runs the unanswered commands again. Event loop only.
+ * <p>A failed read reveals no data, so it needs no ordering. The caller runs the unanswered commands again. Used only
+ * on the event loop.
  */
 final class ReadBatch {
-    /** A larger value is dropped and read again on its own, which bounds the memory of a batch (HAZARDS A1). */
+    /**
+     * The largest value that a batch retains. A larger one is dropped and read again separately, which bounds the
+     * memory of a batch (HAZARDS A1).
+     */
     static final int MAX_VALUE_BYTES = 16 << 10;
 
     private final List<Command> commands;
@@ -49,14 +53,18 @@ final class ReadBatch {
 
     private int heldBytes;
 
-    /** @param countMemory receives each change in the number of bytes that the batch holds */
+    /**
+     * Creates a batch of single-key reads.
+     *
+     * @param memoryListener receives each change in the number of bytes that the batch holds
+     */
     ReadBatch(List<Command> commands, Function<byte[], CompletableFuture<Result>> get, IntConsumer countMemory) {
         this.commands = commands;
         this.get = get;
         this.countMemory = countMemory;
     }
 
-    /** Returns the replies to a prefix of the commands, which may be empty. */
+    /** Runs the reads and returns the replies to the leading commands that could be ordered. The list may be empty. */
     CompletableFuture<List<Reply>> run() {
         return read(commands.stream().map(Command::key).distinct().toList(), this::keep, this::keepFailure)
                 .thenCompose(done -> validate())
@@ -86,7 +94,8 @@ final class ReadBatch {
     }
 
     private void keepFailure(Key key, KvException failure) {
-        if (failure.code() != KvException.Code.BUSY) { // The batch itself may have caused the overload.
+        if (failure.code() != KvException.Code.BUSY) {
+            // Retry BUSY reads later, because the batch itself may have caused the overload.
             failures.put(key, failure);
         }
     }
@@ -145,7 +154,10 @@ final class ReadBatch {
         laterIndexes.putIfAbsent(second.groupId(), second.index());
     }
 
-    /** A missing key may have been created and deleted again, unless the version of its whole shard is unchanged. */
+    /**
+     * Returns the version that detects a change to the key. For a missing key this is the version of its whole shard,
+     * because the key may have been created and deleted again.
+     */
     private static long version(Result result) {
         return result.response() instanceof Response.NotFound missing ? missing.shardVersion() : result.version();
     }

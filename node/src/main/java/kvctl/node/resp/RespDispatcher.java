@@ -22,7 +22,10 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 
-/** Lets connections speak RESP, the protocol of Redis, and runs their commands. One per node, on its event loop. */
+/**
+ * Sets up connections that use RESP, the Redis protocol, and dispatches their commands to the handlers. There is one
+ * instance per node, used on its event loop.
+ */
 public final class RespDispatcher {
     private static final int SHOWN_MAX = 128;
 
@@ -30,8 +33,9 @@ public final class RespDispatcher {
             Set.of("EVAL", "EVAL_RO", "EVALSHA", "EVALSHA_RO", "SCRIPT", "FCALL", "FCALL_RO", "FUNCTION");
 
     /**
-     * NOAUTH is the one lasting error that clients pass on. After ERR, django-redis counts by GET and SET and loses counts, and
-     * phpredis returns false as if the script had.
+     * The error for scripting commands. It starts with NOAUTH, the only permanent error that client libraries
+     * propagate. After ERR, django-redis falls back to counting with GET and SET and loses increments, and phpredis
+     * returns false as if the script had returned it.
      */
     private static final String NO_SCRIPTS = "NOAUTH kvctl runs no scripts, whatever the password. Use SET with NX or"
             + " IFEQ and DELEX IFEQ for a lock, MULTI with INCR and EXPIRE NX for a limit, or WATCH and MULTI.";
@@ -52,21 +56,22 @@ public final class RespDispatcher {
         this.channels = new PubSub(node);
     }
 
-    /** Adds the handlers of a connection at the end. */
+    /** Appends the RESP handler to the Netty pipeline of a new connection. */
     public void open(ChannelPipeline pipeline) {
         pipeline.addLast(new Pipeline(node, this));
     }
 
-    /** Counts a command that a client has sent. */
+    /** Counts a received command for the statistics in {@code INFO}. */
     void count() {
         server.commands++;
     }
 
     /**
-     * Runs a command whose number of words is right. The future may fail with a {@link kvctl.client.KvException}.
+     * Executes a command whose argument count has been validated. The future may fail with a
+     * {@link kvctl.client.KvException}.
      *
-     * @param transaction of a {@code WATCH} or {@code EXEC}
-     * @param sinceMs when it came
+     * @param transaction the transaction of a {@code WATCH} or {@code EXEC}, otherwise null
+     * @param startMs when the command's time limit started
      */
     CompletableFuture<Reply> run(
             RespSession caller, RedisCommand verb, byte[][] words, Transaction transaction, long sinceMs) {
@@ -102,10 +107,11 @@ public final class RespDispatcher {
     }
 
     /**
-     * Returns how many of the next commands can run as one batch, and at least 1. A batch consists of single-key reads, or of
-     * plain {@code SET}s in one shard. Their keys must differ, because a transaction gives watchers only a key's last value.
+     * Returns how many of the next commands can run as one batch, which is at least 1. A batch consists either of
+     * single-key reads or of plain {@code SET}s in one shard. The keys of the {@code SET}s must differ, because a
+     * transaction shows watchers only the last value of a key.
      *
-     * @param next single-key reads and plain {@code SET}s
+     * @param next the upcoming single-key reads and plain {@code SET}s
      */
     int batchSize(RespSession caller, Iterator<Command> next) {
         if (!next.hasNext() || !caller.unknownWrites.isEmpty()) {
@@ -130,7 +136,7 @@ public final class RespDispatcher {
         return size;
     }
 
-    /** Returns true if the command's key is valid and certainly needs no {@code MOVED}. */
+    /** Returns true if the command's key is valid and is certain not to need a {@code MOVED} redirect. */
     private boolean isServedHere(Command command) {
         if (Limits.keyProblem(command.key().bytes()) != null) {
             return false;
@@ -144,8 +150,8 @@ public final class RespDispatcher {
     }
 
     /**
-     * Runs commands that {@link #batchSize} has accepted, and returns the replies to a prefix of them. The others had no effect.
-     * If the future fails, the failure applies to all commands.
+     * Runs commands that {@link #batchSize} has accepted, and returns the replies to the leading ones. The remaining
+     * commands had no effect. If the future fails, the failure applies to all commands.
      */
     CompletableFuture<List<Reply>> runBatch(RespSession caller, List<Command> commands, long sinceMs) {
         KeyRequests requests = keys(caller, sinceMs);
@@ -171,9 +177,10 @@ public final class RespDispatcher {
     }
 
     /**
-     * Runs it here, or says where it belongs if the topology wants that.
+     * Runs a command on this node or, if the topology sets {@code redis: moved} and another node leads the keys' group,
+     * redirects the client with {@code MOVED}.
      *
-     * @param here a replica may answer
+     * @param allowStale whether a replica that is not the leader may serve the command
      */
     private CompletableFuture<Reply> placed(
             List<byte[]> named, boolean here, Supplier<CompletableFuture<Reply>> command) {
@@ -189,11 +196,12 @@ public final class RespDispatcher {
         ShardMap map = node.map();
         int shardId = Shards.ofSlot(slot, map.shardGroups().length);
         if (map.movingTo()[shardId] != ShardMap.NO_GROUP || here && node.holds(named.get(0))) {
-            return command.get(); // Of a shard that moves it is not known which group serves it.
+            return command.get(); // While a shard is migrating, it is unknown which group serves it.
         }
         return node.leader(map.shardGroups()[shardId]).thenCompose(leader -> {
+            // Clients see this node as a replica of all slots that its master leads.
             boolean ofReplica =
-                    here && leader == ClusterCommands.master(node); // It is told as one for all that the master leads.
+                    here && leader == ClusterCommands.master(node);
             if (leader == 0 || leader == node.node().id() || ofReplica) {
                 return command.get();
             }
@@ -202,7 +210,10 @@ public final class RespDispatcher {
         });
     }
 
-    /** The refusal of a command that is no {@link RedisCommand}: Redis' own words, except for scripts. */
+    /**
+     * Returns the error text for a command that is not a {@link RedisCommand}. It is worded as in Redis, except for
+     * scripting commands.
+     */
     static String unknown(byte[][] words) {
         if (SCRIPTS.contains(shown(words[0]).toUpperCase(Locale.ROOT))) {
             return NO_SCRIPTS;

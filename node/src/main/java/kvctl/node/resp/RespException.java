@@ -1,6 +1,9 @@
 package kvctl.node.resp;
 
-/** Bytes that are no command; the connection ends. The message goes behind "Protocol error: ". */
+/**
+ * Signals input that is not valid RESP, after which the connection is closed. The client receives the message after the
+ * prefix "Protocol error: ".
+ */
 final class RespException extends Exception {
     private static final long serialVersionUID = 1;
 

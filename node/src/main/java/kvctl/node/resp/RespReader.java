@@ -9,30 +9,37 @@ import java.util.List;
 import kvctl.protocol.Limits;
 
 /**
- * Makes commands of bytes: arrays of strings, or lines as somebody types them. Holds one that is incomplete, and no more of
- * it than it was {@link #allow allowed}; values that are too large are passed over without being kept (HAZARDS A1).
+ * An incremental decoder for RESP commands, which are either arrays of bulk strings or inline commands as typed by a
+ * person. It buffers one incomplete command, up to the memory {@link #grantBytes granted} to it. Oversized values are
+ * skipped without being buffered (HAZARDS A1).
  */
 final class RespReader {
-    /** What a command may hold without being allowed to. */
+    /** The number of bytes that a command may buffer without reserving memory. */
     static final int SMALL_BYTES = 16 << 10;
 
-    /** Most bytes of one command; what is larger than a value may be is passed over. */
+    /**
+     * The maximum total size of one command. Arguments beyond this limit, or larger than the maximum value size, are
+     * skipped.
+     */
     static final int COMMAND_MAX_BYTES = 2 * Limits.VALUE_MAX_BYTES;
 
-    /** What a word or a value costs beside its bytes. */
+    /** The memory charged for each argument or value in addition to its length. */
     static final int OVERHEAD_BYTES = 32;
 
     private static final String TOO_LARGE = "ERR a value can have at most 4 MiB, and a command twice as much";
     private static final int WORDS_MAX = 1 << 20;
     private static final int LINE_MAX_BYTES = 64 << 10;
 
-    /** As with Redis; a string that claims more is no honest mistake. */
+    /**
+     * The same limit as in Redis. A larger declared length is not a plausible mistake, so it is treated as a protocol
+     * error.
+     */
     private static final long STRING_MAX_BYTES = 512L << 20;
 
     private final List<byte[]> words = new ArrayList<>();
     private int wordsLeft;
 
-    /** Of the word that is coming; -1: none is. */
+    /** The declared length of the argument being read, or -1 between arguments. */
     private int wordLength = -1;
 
     private byte[] word;
@@ -42,7 +49,7 @@ final class RespReader {
     private int allowed = SMALL_BYTES;
     private String problem;
 
-    /** The bytes that a command with these words counts for. */
+    /** Returns the memory charged for a command with these arguments, including the overhead per argument. */
     static int bytes(byte[][] command) {
         int sum = 0;
         for (byte[] each : command) {
@@ -51,7 +58,10 @@ final class RespReader {
         return sum;
     }
 
-    /** The words of the next command, at least one; null: more bytes are needed, or more has to be {@link #allow allowed}. */
+    /**
+     * Returns the name and arguments of the next command, which are never empty. Returns null if more input is needed,
+     * or if more memory must be {@link #grantBytes granted}.
+     */
     byte[][] read(ByteBuf in) throws RespException {
         while (missing() == 0) {
             if (wordLength >= 0 && !readWord(in) || skip > 0 && !skip(in)) {
@@ -113,7 +123,7 @@ final class RespReader {
 
     private boolean readWord(ByteBuf in) throws RespException {
         if (word == null) {
-            word = new byte[wordLength]; // Not before it is allowed.
+            word = new byte[wordLength]; // Allocated only after the memory has been granted.
             wordSize = 0;
         }
         int length = Math.min(in.readableBytes(), wordLength - wordSize);
@@ -139,17 +149,20 @@ final class RespReader {
         return skip == 0;
     }
 
-    /** Bytes that the command needs beyond what it is allowed to hold. */
+    /** Returns how many bytes the current command needs beyond those granted to it. */
     int missing() {
         return Math.max(0, bytes - allowed);
     }
 
-    /** Lets the command hold so many bytes more. */
+    /** Allows the current command to buffer {@code more} additional bytes. */
     void allow(int more) {
         allowed += more;
     }
 
-    /** It will not be allowed more: the rest of the command is passed over, for this reason. */
+    /**
+     * Skips the rest of the current command because no more memory can be granted. {@link #skipReason} then returns the
+     * given reason.
+     */
     void giveUp(String why) {
         problem = why;
         bytes = allowed;
@@ -157,12 +170,12 @@ final class RespReader {
         wordLength = -1;
     }
 
-    /** Why the last command lacks words that came; null: it is whole. */
+    /** Returns the reason why arguments of the last command were skipped, or null if the command is complete. */
     String problem() {
         return problem;
     }
 
-    /** True if a command has begun and not ended. */
+    /** Returns true if a command has been partially read. */
     boolean midCommand() {
         return wordsLeft > 0;
     }
@@ -188,12 +201,15 @@ final class RespReader {
                 return number;
             }
         } catch (NumberFormatException e) {
-            // Said below.
+            // Reported by the exception below.
         }
         throw new RespException(problem);
     }
 
-    /** Words between blanks; quotes as with Redis: in double ones a backslash begins n, r, t, b, a or xHH. */
+    /**
+     * Splits an inline command into arguments at whitespace. Quoting works as in Redis: inside double quotes, a
+     * backslash starts one of the escapes n, r, t, b, a or xHH.
+     */
     private void split(String line) throws RespException {
         int at = 0;
         while (true) {
@@ -228,7 +244,9 @@ final class RespReader {
         }
     }
 
-    /** What stands behind a backslash; returns where the rest begins. */
+    /**
+     * Decodes the escape sequence after a backslash into {@code out}, and returns the index that follows the sequence.
+     */
     private static int escape(String line, int at, char quote, ByteArrayOutputStream out) {
         char c = line.charAt(at);
         if (quote == '\'') {

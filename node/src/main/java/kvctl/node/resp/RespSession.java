@@ -6,9 +6,15 @@ import kvctl.node.auth.Access;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
 
-/** The client of one connection, as it has introduced itself. */
+/**
+ * The state of one RESP connection: its access role, protocol version, client name and other settings that the client
+ * has chosen.
+ */
 final class RespSession {
-    /** The code is not ERR, which phpredis turns into a false that few programs look at. */
+    /**
+     * The error for a database other than 0. Its code is not ERR, because phpredis turns ERR into a return value of
+     * false, which few programs check.
+     */
     static final Reply NO_DATABASE = Reply.error(
             "NODB DB index is out of range: there is only database 0. This connection refuses commands until SELECT 0");
 
@@ -25,24 +31,32 @@ final class RespSession {
     String library;
     String libraryVersion;
 
-    /** It speaks version 3 of the protocol. */
+    /** True if the client uses RESP3 rather than RESP2. */
     boolean three;
 
-    /** Reads may be answered with what a replica here has. */
+    /** True after {@code READONLY}: reads may be served by a local replica and may be stale. */
     boolean readOnly;
 
-    /** Its last {@code SELECT} was refused. Some clients go on regardless, and would write into database 0. */
+    /**
+     * True if the last {@code SELECT} was rejected. Some clients ignore that error and would otherwise write to
+     * database 0.
+     */
     boolean wantsOtherDatabase;
 
-    /** It has asked who leads by this connection, and not only, maybe, by an earlier one. */
+    /**
+     * True if the client has requested the slot map on this connection. Otherwise it may still be using a slot map from
+     * an earlier connection.
+     */
     boolean hasAsked;
 
-    /** The node's {@link kvctl.node.net.Gateway#changes} when the client connected, or last asked who leads. */
+    /** The value of {@link kvctl.node.net.Gateway#changes} when the client connected or last requested the slot map. */
     long knownChanges;
 
     /**
-     * @param first role of a client that has shown no token
-     * @param changes those that a client knows which connects now
+     * Creates the session of a new connection.
+     *
+     * @param initialRole the role of a client that has not presented a token
+     * @param changes the node's current count of leader and shard owner changes, which a new client is assumed to know
      */
     RespSession(Channel channel, Access.Role first, long changes) {
         this.channel = channel;
@@ -52,12 +66,14 @@ final class RespSession {
         reset();
     }
 
-    /** Clients since the node started. */
+    /** Returns the number of RESP connections accepted since the node started. */
     static long count() {
         return IDS.get();
     }
 
-    /** Null: this client may send the command. */
+    /**
+     * Returns the error with which the command is rejected in this session's state, or null if the client may send it.
+     */
     Reply refusal(RedisCommand verb) {
         if (verb.kind == RedisCommand.Kind.FIRST) {
             return null;

@@ -23,28 +23,42 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 
 /**
- * {@code SCAN} and {@code KEYS}: one shard after the other, in key order. A cursor is a number that stands for a place between two keys; the
- * node remembers the latest {@value #REMEMBERED}, for all connections.
+ * Implements {@code SCAN}, {@code KEYS} and {@code RANDOMKEY}. Scans go through the shards one at a time, each in key
+ * order. A cursor is a number that identifies a position between two keys. The node caches the {@value #MAX_CURSORS}
+ * most recently used cursors, shared by all connections.
  */
 final class Scans {
     private static final int REMEMBERED = 4096;
     private static final int USUAL_COUNT = 10;
     private static final int CHOICES = 100;
 
-    /** Shards may be empty, or have no key that matches: a client should not wait until one is found. */
+    /**
+     * Limit on the pages that one {@code SCAN} call reads. Shards may be empty or have no matching key, and the client
+     * should not have to wait until a match is found.
+     */
     private static final int PAGES_MAX = 64;
 
-    /** With so much a call ends, and the next one goes on there: it finds a page more at most, some 1 MiB. */
+    /**
+     * A {@code SCAN} call returns a cursor once its result exceeds this size. It can overshoot by at most one page,
+     * about 1 MiB.
+     */
     private static final int FOUND_MAX_BYTES = 512 << 10;
 
-    /** The same for {@code KEYS}, which has no next one; besides one for each shard. */
+    /**
+     * Limit on the pages that {@code KEYS} reads, in addition to one per shard. {@code KEYS} has no cursor, so it fails
+     * at this limit.
+     */
     private static final int WHOLE_PAGES_MAX = 1024;
 
     private static final int WHOLE_MAX_BYTES = 4 << 20;
     private static final String TOO_MANY = "ERR there are too many keys for one answer: use SCAN, or redis-cli --scan";
     private static final String LONG_PATTERN = "ERR a pattern can have at most " + Glob.MAX_BYTES + " bytes";
 
-    /** The keys of a page are compared in one go on the event loop: with longer patterns there are fewer (HAZARDS A3). */
+    /**
+     * Longer patterns get smaller pages: the page size is divided by
+     * {@code 1 + patternLength / PATTERN_COST_STEP_BYTES}, because all keys of a page are matched on the event loop
+     * without yielding (HAZARDS A3).
+     */
     private static final int PATTERN_BYTES = 32;
 
     private static final byte[] BEGINNING = {};
@@ -59,16 +73,22 @@ final class Scans {
         }
     };
 
-    /** Those of an earlier start of the node are lower, so that none of them means another place now. */
+    /**
+     * The most recently issued cursor. It is seeded from the clock, so that a cursor from before a restart is lower and
+     * is never mistaken for a new one.
+     */
     private long lastCursor = System.currentTimeMillis() << 10;
 
     /**
-     * @param from first key of the shard that is still to come
-     * @param shards that are told, whichever node leads them by now: another node may have told all that it had before
+     * The position at which a scan resumes.
+     *
+     * @param from the first key of the shard that has not been scanned yet
+     * @param shards the shards that the scan covers. They stay fixed even if their leaders change, because the client
+     *     may already have finished scanning the new leader.
      */
     private record Place(int shardId, byte[] from, BitSet shards) {}
 
-    /** One call. */
+    /** The options and partial result of one {@code SCAN} or {@code KEYS} call. */
     private static final class Search {
         final RespSession caller;
         final long sinceMs = RealClock.nowMs();
@@ -76,7 +96,7 @@ final class Scans {
         int count = USUAL_COUNT;
         boolean strings = true;
 
-        /** All that is found goes into one answer, or none. */
+        /** True for {@code KEYS}, which must return all matches in one reply or fail. */
         boolean whole;
 
         int pages;
@@ -125,7 +145,9 @@ final class Scans {
                 : find(search, new Place(0, BEGINNING, here(caller)));
     }
 
-    /** {@code RANDOMKEY}. Keys can only be read in order, so it chooses among the first ones of a shard. */
+    /**
+     * Executes {@code RANDOMKEY}. Keys can only be read in order, so it chooses among the first keys of a random shard.
+     */
     CompletableFuture<Reply> any(RespSession caller) {
         List<Integer> shards = new ArrayList<>(here(caller).stream().boxed().toList());
         Collections.shuffle(shards);
@@ -200,10 +222,13 @@ final class Scans {
     }
 
     /**
-     * Clients of a cluster ask all its masters, so each tells what it leads, or may lead soon. A replica tells all that it has,
-     * as those of Redis do: a client that takes it for a master still misses nothing. A client that may not know all leaders
-     * may ask any of them only, so it is told everything; and one that connects now may know those of a time before, so it is
-     * told what this node has led since it started, too.
+     * Returns the shards whose keys this node lists for the session. Cluster clients query every master, so a master
+     * lists the shards that it leads or may soon lead. A replica lists all shards that it stores, as in Redis, so that
+     * a client that mistakes it for a master misses nothing.
+     *
+     * <p>A client with a stale slot map may query only some of the masters, so it gets all shards. A new connection may
+     * belong to a client with an older slot map, so until it requests the map it also gets the shards that this node
+     * has led since it started.
      */
     BitSet here(RespSession caller) {
         ShardMap map = node.map();
@@ -232,14 +257,15 @@ final class Scans {
             }
         }
         search.foundBytes += bytes;
-        node.queued(bytes); // Until they are answered they count as answers that wait to be read (HAZARDS A1).
+        // Until the reply is sent, the matched keys count against the memory budget for unread responses (HAZARDS A1).
+        node.queued(bytes);
         search.count -= page.rows().size();
         return page.more()
                 ? new Place(searched.shardId(), behind(last), searched.shards())
                 : new Place(searched.shardId() + 1, BEGINNING, searched.shards());
     }
 
-    /** The least key behind another one is the same with a zero byte. */
+    /** Returns the smallest key that sorts after the given key, which is that key with a zero byte appended. */
     static byte[] behind(byte[] key) {
         return Arrays.copyOf(key, key.length + 1);
     }

@@ -22,9 +22,11 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 
-/** Commands about the node and about commands. */
+/**
+ * Implements the Redis server commands {@code INFO}, {@code CONFIG}, {@code COMMAND}, {@code DBSIZE} and {@code TIME}.
+ */
 final class ServerCommands {
-    /** The version that clients take the node for: they choose by it what they may ask. */
+    /** The Redis version reported to clients, which use it to decide which commands they may send. */
     static final String REDIS_VERSION = "7.2.0";
 
     private static final long STATUS_MS = 1000;
@@ -33,7 +35,7 @@ final class ServerCommands {
 
     private final Gateway node;
 
-    /** The commands that Redis clients have sent to this node, whichever node carried them out. */
+    /** The number of commands that Redis clients have sent to this node, regardless of which node executed them. */
     long commands;
 
     ServerCommands(Gateway node) {
@@ -58,9 +60,10 @@ final class ServerCommands {
     }
 
     /**
-     * The number of keys, of those that {@link Scans} tells.
+     * Counts the keys for {@code DBSIZE} and {@code INFO}, in the same scope that {@link Scans} lists for an up-to-date
+     * client.
      *
-     * @return the negative id of a group if no replica of it answers
+     * @return the key count, or the negated id of a group if none of its replicas responds
      */
     private CompletableFuture<Long> keys() {
         List<CompletableFuture<NodeStatus>> asked = new ArrayList<>();
@@ -126,7 +129,7 @@ final class ServerCommands {
                         "kvctl_node:" + status.name(),
                         "kvctl_atomic:each key for itself; several keys of one shard with MULTI"));
         sections.put("Clients", lines("connected_clients:" + node.connections(), "blocked_clients:0"));
-        // redis-cli takes the first line that begins with the name it looks for.
+        // The order matters: redis-cli uses the first line that starts with the field name it is looking for.
         sections.put(
                 "Memory",
                 lines("used_memory:" + status.rssBytes(), "used_memory_rss:" + status.rssBytes(), "maxmemory:0"));
@@ -141,7 +144,7 @@ final class ServerCommands {
                 "Stats",
                 lines("total_connections_received:" + RespSession.count(), "total_commands_processed:" + commands));
         sections.put("Replication", replication(status));
-        // Some clients of Redis Cluster look at it before they ask CLUSTER, which every node answers.
+        // Some Redis Cluster clients check this field before they send CLUSTER, which every node supports.
         sections.put("Cluster", lines("cluster_enabled:1"));
         sections.put("Keyspace", keys <= 0 ? "" : lines("db0:keys=" + keys + ",expires=0,avg_ttl=0"));
         return sections;
@@ -171,7 +174,7 @@ final class ServerCommands {
         return String.join("\r\n", lines) + "\r\n";
     }
 
-    /** Tools look at a few settings before they begin. */
+    /** Executes {@code CONFIG GET} for the few settings that Redis tools query on startup. */
     Reply config(byte[][] words) {
         if (!RedisCommand.upper(words[1]).equals("GET") || words.length < 3) {
             return Reply.error("ERR only CONFIG GET is supported: the settings of a node are in its topology");
@@ -220,7 +223,10 @@ final class ServerCommands {
         };
     }
 
-    /** Name, arity, flags, first key, last key, step; then parts that clients do not use: categories, tips, keys, parts. */
+    /**
+     * Writes one {@code COMMAND INFO} entry: name, arity, flags, first key, last key and key step. The fields that
+     * clients do not use (ACL categories, tips, key specifications and subcommands) are empty.
+     */
     private static void describe(RespWriter out, RedisCommand verb) {
         if (verb == null) {
             out.nil();

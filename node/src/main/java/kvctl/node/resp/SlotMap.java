@@ -10,18 +10,19 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 
 /**
- * Who has which slots, as Redis Cluster knows it: a node is the master of some slots, or the replica of one master for all
- * that it has. Here a node may lead one group and follow in others. So who leads anything is a master and nobody's replica,
- * and who follows several is told as a replica of one. Clients rely on both: they ask the masters for all keys, take a node
- * for what it was called last, and count on the same replicas for all slots of a master.
+ * Presents the shard map as a Redis Cluster slot map. In Redis Cluster a node is either the master of some slots or the
+ * replica of exactly one master, whereas a kvctl node may lead one group and follow in others. A node that leads any
+ * group is therefore reported as a master and never as a replica, and a node that follows several leaders is reported
+ * as the replica of one of them. Clients rely on this: they query the masters to list all keys, remember only the role
+ * last reported for a node, and expect the same replicas for all slots of a master.
  *
- * @param masters of each replica, by id
+ * @param masters the master of each replica, by node id
  */
 record SlotMap(List<Range> ranges, Map<Integer, Integer> masters) {
     /**
-     * Slots that follow each other.
+     * A contiguous range of hash slots that one group owns.
      *
-     * @param leader id of a node; 0: unknown
+     * @param leader the node id of the group's leader, or 0 if it is unknown
      */
     record Range(int first, int last, int groupId, int leader) {
         int size() {
@@ -34,8 +35,10 @@ record SlotMap(List<Range> ranges, Map<Integer, Integer> masters) {
     }
 
     /**
-     * @param leaders node by group, of each of {@link #groups}
-     * @param reached whether a node can be reached: no others are told as replicas
+     * Builds the slot map for a shard map and the current leaders.
+     *
+     * @param leaders the leader's node id for each group in {@link #groupsWithShards}
+     * @param isReachable tests whether a node is reachable; only reachable nodes are reported as replicas
      */
     static SlotMap of(ShardMap map, Map<Integer, Integer> leaders, IntPredicate reached) {
         List<Range> ranges = new ArrayList<>();
@@ -60,7 +63,7 @@ record SlotMap(List<Range> ranges, Map<Integer, Integer> masters) {
         return new SlotMap(ranges, masters);
     }
 
-    /** Ids of the groups that have shards. */
+    /** Returns the ids of the groups that own at least one shard. */
     static List<Integer> groups(ShardMap map) {
         return Arrays.stream(map.shardGroups())
                 .filter(each -> each != ShardMap.NO_GROUP && map.group(each) != null)
@@ -70,10 +73,11 @@ record SlotMap(List<Range> ranges, Map<Integer, Integer> masters) {
     }
 
     /**
-     * The same with one master, the node that leads most, where each node answers for all: who asks all masters for their
-     * keys would get every key from each.
+     * Returns the slot map for proxy mode, in which the node that leads the most slots is the only master. Every node
+     * serves all keys in that mode, so a client that lists the keys of several masters would get each key from all of
+     * them.
      *
-     * @param nodeIds of all that can be reached
+     * @param nodeIds the ids of all reachable nodes
      */
     SlotMap withOneMaster(List<Integer> nodeIds) {
         int most = 0;
@@ -102,7 +106,7 @@ record SlotMap(List<Range> ranges, Map<Integer, Integer> masters) {
         return ranges.stream().filter(range -> range.leader() == nodeId).toList();
     }
 
-    /** 0: the node is no replica. */
+    /** Returns the node id of the given replica's master, or 0 if the node is not a replica. */
     int masterOf(int nodeId) {
         return masters.getOrDefault(nodeId, 0);
     }

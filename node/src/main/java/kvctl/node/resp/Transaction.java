@@ -20,15 +20,19 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.Txn;
 
 /**
- * The keys that a connection watches and the commands that it queues after {@code MULTI}. They are collected in the order in which
- * they are read, and {@code EXEC} runs them on one {@link OptimisticTxn}. A transaction that is {@linkplain #isOver over} belongs to its
- * last command, and the connection starts a new one.
+ * The state of a Redis transaction: the keys that a connection watches and the commands that it queues after
+ * {@code MULTI}. They are collected in the order in which they are parsed, and {@code EXEC} runs them in one
+ * {@link OptimisticTxn}. A {@linkplain #isFinished finished} transaction is handed over to its last command, and the
+ * connection starts a new one.
  */
 final class Transaction {
-    /** Each attempt runs all of them on the event loop (HAZARDS A1). */
+    /** Limit on queued commands, because every attempt runs all of them on the event loop (HAZARDS A1). */
     private static final int COMMANDS_MAX = 10_000;
 
-    /** Commands without keys that may be queued. The door answers them after the writes. */
+    /**
+     * The commands without keys that may be queued in a transaction. {@link RespDispatcher} computes their replies
+     * after the writes have committed.
+     */
     private static final Set<RedisCommand> TALK = EnumSet.of(
             RedisCommand.PING,
             RedisCommand.ECHO,
@@ -45,14 +49,14 @@ final class Transaction {
     private final Runnable late;
     private final List<Queued> commands = new ArrayList<>();
 
-    /** The version of each watched key; null until it is read. */
+    /** The version of each watched key, or null until the version has been read. */
     private final Map<Key, Long> watched = new LinkedHashMap<>();
 
     private final List<byte[]> keys = new ArrayList<>();
     private boolean begun;
     private boolean over;
 
-    /** The error of {@code EXEC}; null: it can run. */
+    /** The error that {@code EXEC} will return, or null if the transaction can run. */
     private String abort;
 
     private int bytes;
@@ -61,13 +65,20 @@ final class Transaction {
 
     private record Queued(RedisCommand verb, byte[][] words) {}
 
-    /** @param late ends a connection that holds room for too long */
+    /**
+     * Creates an empty transaction.
+     *
+     * @param onTimeout closes the connection if the transaction holds reserved memory for too long
+     */
     Transaction(Gateway node, Runnable late) {
         this.node = node;
         this.late = late;
     }
 
-    /** Takes the next command, and returns its reply. Null: the command is to be run. */
+    /**
+     * Applies the connection's next command to the transaction state. Returns the immediate reply, such as
+     * {@code QUEUED}, or null if the caller must run the command.
+     */
     Reply take(RedisCommand verb, byte[][] words) {
         return switch (verb) {
             case MULTI -> {
@@ -84,7 +95,10 @@ final class Transaction {
         };
     }
 
-    /** Takes note of a command that could not even be read. */
+    /**
+     * Records that a command was rejected before it could be queued. After {@code MULTI}, or for a {@code WATCH}, this
+     * makes {@code EXEC} fail.
+     */
     void refused(RedisCommand verb) {
         if (abort == null && (begun || verb == RedisCommand.WATCH)) {
             abort = AFTER_ERRORS;
@@ -107,7 +121,7 @@ final class Transaction {
         return over;
     }
 
-    /** Ends it, and returns the room that the caller has to give back. */
+    /** Finishes the transaction, and returns the number of reserved bytes that the caller must release. */
     int close() {
         end(null);
         return room;
@@ -123,7 +137,8 @@ final class Transaction {
         Reply refusal = hold(RespReader.bytes(more.toArray(byte[][]::new)));
         if (refusal == null) {
             more.forEach(key -> watched.put(new Key(key), null));
-            add(more); // EXEC reports several shards: after an error here, clients would not send UNWATCH.
+            // A cross-shard error is deferred to EXEC, because clients would not send UNWATCH after an error here.
+            add(more);
         }
         return refusal;
     }
@@ -133,7 +148,7 @@ final class Transaction {
             return fail("ERR", verb + " can't be part of a transaction here: send it before MULTI or after EXEC");
         }
         if (abort != null) {
-            return QUEUED; // Nothing will run, so nothing is kept.
+            return QUEUED; // The transaction will not run, so the command is not stored.
         }
         if (commands.size() == COMMANDS_MAX) {
             return fail("ERR", "a transaction can have " + COMMANDS_MAX + " commands at most");
@@ -146,7 +161,10 @@ final class Transaction {
         return refusal == null ? QUEUED : refusal;
     }
 
-    /** Null: the keys are in the shard of those before them. */
+    /**
+     * Adds keys to the transaction. Returns null if they are in the same shard as the earlier keys, otherwise a
+     * {@code CROSSSLOT} error.
+     */
     private Reply add(List<byte[]> more) {
         for (byte[] key : more) {
             keys.add(key);
@@ -158,7 +176,10 @@ final class Transaction {
         return null;
     }
 
-    /** Takes room as a large command does, and has as long to use it (HAZARDS A1). Null: there is room. */
+    /**
+     * Reserves memory for queued data, with the same budget and timeout as a large command (HAZARDS A1). Returns null
+     * on success, otherwise the error reply.
+     */
     private Reply hold(int more) {
         if (bytes + more > RespReader.COMMAND_MAX_BYTES) {
             return fail("ERR", "the commands of a transaction can have 8 MiB at most");
@@ -176,13 +197,16 @@ final class Transaction {
         return null;
     }
 
-    /** {@code EXEC} repeats the reason, because many clients show only its reply. */
+    /**
+     * Aborts the transaction and returns an error. {@code EXEC} repeats the reason, because many clients show only the
+     * reply to {@code EXEC}.
+     */
     private Reply fail(String code, String reason) {
         abort = abort == null ? "EXECABORT Transaction discarded because of: " + reason : abort;
         return Reply.error(code + " " + reason);
     }
 
-    /** The watched keys and those of the commands. */
+    /** Returns the watched keys and the keys of the queued commands. */
     List<byte[]> keys() {
         return keys;
     }
@@ -191,12 +215,19 @@ final class Transaction {
         return bytes;
     }
 
-    /** Keeps the first version of a watched key: a later {@code WATCH} must not hide a change. */
+    /**
+     * Records the version of a watched key. Only the first version is kept, because a later {@code WATCH} must not hide
+     * a change.
+     */
     void saw(byte[] key, long version) {
         watched.putIfAbsent(new Key(key), version);
     }
 
-    /** @param talk answers a command without keys */
+    /**
+     * Runs the queued commands atomically and returns the reply to {@code EXEC}.
+     *
+     * @param keylessHandler computes the reply to a command without keys
+     */
     CompletableFuture<Reply> exec(OptimisticTxnRunner drafting, BiFunction<RedisCommand, byte[][], Reply> talk) {
         Reply[] replies = new Reply[commands.size()];
         return drafting.run(draft -> draft(draft, replies)).thenApply(outcome -> {
@@ -211,7 +242,10 @@ final class Transaction {
         });
     }
 
-    /** Fills in the replies and returns OK, unless a watched key has changed. */
+    /**
+     * Runs one attempt of the queued commands and fills in {@code replies}. Returns OK, or a nil array if a watched key
+     * has changed.
+     */
     private Reply draft(OptimisticTxn draft, Reply[] replies) {
         if (watched.containsValue(null) || !draft.hasVersions(watched)) {
             return CHANGED;
@@ -225,7 +259,8 @@ final class Transaction {
             try {
                 replies[i] = OptimisticTxn.runs(command.verb) ? draft.answer(command.verb, command.words) : Reply.NIL;
             } catch (OptimisticTxn.Stop lacksKey) {
-                replies[i] = Reply.NIL; // The attempt goes on, so that the keys of all commands are fetched together.
+                // Continue the attempt, so that the missing keys of all commands are fetched together.
+                replies[i] = Reply.NIL;
             }
             repliedBytes += replies[i].bytes();
         }

@@ -9,9 +9,9 @@ import kvctl.client.RequestId;
 import kvctl.protocol.Ack;
 
 /**
- * The writes of one connection that timed out with an unknown outcome. Such a write may still be on its way to a log, and
- * would then take effect after later commands of the connection. So those commands first {@linkplain #settle settle} it.
- * Event loop only.
+ * Tracks the writes of one connection that timed out with an unknown outcome. Such a write may still be in flight to a
+ * Raft log, and could then take effect after later commands of the connection. Those commands therefore
+ * {@linkplain #resolve resolve} it first. Used only on the event loop.
  */
 final class UnknownWrites {
     /** No key ever has this version, so a delete that expects it changes nothing. */
@@ -22,7 +22,7 @@ final class UnknownWrites {
     private record Write(byte[] key, RequestId id) {}
 
     /**
-     * Records the write if it fails with an unknown outcome, before the returned future completes.
+     * Records the write if it fails with an unknown outcome. This happens before the returned future completes.
      *
      * @param key any key in the shard of the write
      */
@@ -39,10 +39,10 @@ final class UnknownWrites {
     }
 
     /**
-     * Sends a no-op under the request id of each write. A shard executes only the first request with an id, so once the
-     * no-op is answered, the write has either taken effect or never will.
+     * Sends a no-op with the request id of each unresolved write. A shard executes only the first request with a given
+     * id, so once the no-op is answered, the write has either taken effect or never will.
      *
-     * @return true if all writes are settled
+     * @return true if all writes are resolved
      */
     CompletableFuture<Boolean> settle(KvClient client) {
         KvClient quorum = client.with(Ack.QUORUM);
@@ -54,7 +54,10 @@ final class UnknownWrites {
                 .thenApply(done -> isEmpty());
     }
 
-    /** Returns true if the shard refused the id as already used, or because it no longer accepts the id's session. */
+    /**
+     * Returns true if the shard rejected the request id as already used, or because it no longer accepts the id's
+     * session.
+     */
     private static boolean isFinal(KvException failure) {
         return failure.code() == KvException.Code.BAD_REQUEST
                 || failure.code() == KvException.Code.UNKNOWN

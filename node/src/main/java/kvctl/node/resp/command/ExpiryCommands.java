@@ -9,19 +9,28 @@ import java.util.Set;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Txn.Condition;
 
-/** The commands about a key's end. A shard knows only durations, so a date becomes one here, by this node's wall clock. */
+/**
+ * Implements the commands that set or read a key's TTL. A shard stores only durations, so absolute expiry times are
+ * converted here with this node's wall clock.
+ */
 final class ExpiryCommands {
     private static final List<String> OPTIONS = List.of("NX", "XX", "GT", "LT");
 
-    /** Half a second, so that dates in whole seconds compare exactly. */
+    /**
+     * The largest tolerance when expiry times are compared. It is half a second, so that timestamps in whole seconds
+     * compare exactly.
+     */
     private static final long MAX_TOLERANCE_MS = 500;
 
-    /** For a date in milliseconds, the tolerance is at most 5 % of the TTL, so that a short TTL can still be extended. */
+    /** Limits the tolerance for a millisecond timestamp to 5% of the TTL, so that a short TTL can still be extended. */
     private static final long TOLERANCE_DIVISOR = 20;
 
     private ExpiryCommands() {}
 
-    /** The ways to say when a key ends, named as the options of {@code SET}. */
+    /**
+     * The ways to specify an expiry: relative or absolute, in seconds or milliseconds. The constants are named after
+     * the options of {@code SET}.
+     */
     enum Unit {
         EX(1000, false, RedisCommand.EXPIRE, RedisCommand.TTL),
         PX(1, false, RedisCommand.PEXPIRE, RedisCommand.PTTL),
@@ -40,7 +49,10 @@ final class ExpiryCommands {
             this.getter = getter;
         }
 
-        /** The ms from now until the time in this word; 0: it has passed. */
+        /**
+         * Parses an expiry argument and returns the milliseconds from now until that time, or 0 if it has already
+         * passed.
+         */
         long leftMs(RedisCommand verb, byte[] word, OptimisticTxn draft) {
             long now = draft.dateMs();
             try {
@@ -51,7 +63,10 @@ final class ExpiryCommands {
             }
         }
 
-        /** The same for the commands that take only a number above 0. */
+        /**
+         * Parses an expiry argument like {@link #parseTtlMs}, but rejects zero and negative numbers, as {@code SET} and
+         * {@code GETEX} do.
+         */
         long positiveMs(RedisCommand verb, byte[] word, OptimisticTxn draft) {
             if (KeyCommands.whole(word) <= 0) {
                 throw invalid(verb);
@@ -60,8 +75,9 @@ final class ExpiryCommands {
         }
 
         /**
-         * Returns by how much a date must differ from a key's expiry to count as earlier or later. The stored expiry is late
-         * by the latency of the write that set it, and the comparison by its own latency, so equal dates never match exactly.
+         * Returns by how much an absolute time must differ from a key's expiry to count as earlier or later. The stored
+         * expiry is delayed by the latency of the write that set it, and the comparison by its own latency, so equal
+         * timestamps never match exactly.
          */
         long toleranceMs(long ttlMs) {
             if (!isDate || ttlMs == 0) {
