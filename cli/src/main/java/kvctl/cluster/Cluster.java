@@ -8,50 +8,64 @@ import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
 
 /**
- * A cluster and all that can be done to it, whoever runs its nodes. Who uses it neither sleeps nor reads another clock:
- * time passes in {@link #await} only, so it may be virtual. Nodes go by their names.
+ * A handle for inspecting a cluster, injecting faults and controlling its nodes, whether they are real processes or
+ * simulated. Nodes are identified by name. Callers must not sleep or read the system clock: time may be virtual, in
+ * which case it advances only in {@link #await}.
  *
- * <p>Used by one thread; what {@link #later} runs, and what waits for an answer of a client, may run on another.
- * Methods that do something throw a {@link UserException} if it was not done.
+ * <p>An instance is used by a single thread, but tasks passed to {@link #later} and callbacks on client responses may
+ * run on other threads. Operations throw a {@link UserException} if they fail.
  */
 public interface Cluster extends Time {
-    /** A cluster for a program's own tests: so many nodes, and one group that has a leader. */
+    /**
+     * Starts a local cluster for an application's own tests, with the given number of nodes and one replica group, and
+     * waits until the group has a leader.
+     */
     static LocalCluster start(int nodes) {
         return LocalCluster.start(nodes);
     }
 
-    /** Its nodes and groups as they were when this was opened. */
+    /** Returns the cluster's nodes and groups as they were when this handle was opened. */
     ShardMap map();
 
-    /** What these nodes say now. Those that don't answer within {@code ms} are missing. */
+    /**
+     * Polls the given nodes for their current status. Nodes that do not respond within {@code ms} milliseconds are
+     * omitted from the result.
+     */
     Survey look(Collection<String> nodes, long ms);
 
     /**
-     * A connection of its own, which the caller closes.
+     * Creates a client with its own connections to the cluster. The caller must close it.
      *
-     * @param place node beside which the client counts as being, so that faults of its links are the client's, too; null:
-     *     none
-     * @param timeoutMs most time for a request
+     * @param colocatedNode the node that the client is treated as co-located with, so that faults on that node's links
+     *     also affect the client; null for none
+     * @param timeoutMs the timeout of each request
      */
     KvClient client(String place, long timeoutMs);
 
     // --- faults and processes ---
 
-    /** Puts a fault in force in all nodes that have a part in it. @param seed of its dice */
+    /**
+     * Injects a fault into all nodes that it involves.
+     *
+     * @param seed the seed for the fault's random decisions, such as which messages to drop
+     */
     ActiveFault make(FaultSpec fault, long seed);
 
-    /** Ends these nodes at once, without a warning. */
+    /** Kills the given nodes immediately, without a graceful shutdown. */
     void kill(Collection<String> nodes);
 
-    /** Starts nodes that don't run, and does not wait until they answer. */
+    /**
+     * Starts nodes that are not running. Callers must not assume that the nodes respond by the time this method
+     * returns.
+     */
     void start(Collection<String> nodes);
 
-    /** A fault that was made. */
+    /** A handle to an injected fault, which can be used to remove it. */
     interface ActiveFault {
-        /** As {@code kvctl faults} lists it. */
+        /** Returns the fault's id, as listed by {@code kvctl faults}. */
         String id();
 
-        /** Ends it, wherever it is in force; may be repeated. */
+        /** Removes the fault from all nodes that enforce it. This method is idempotent. */
         void heal();
     }
 }

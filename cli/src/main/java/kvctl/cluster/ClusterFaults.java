@@ -12,11 +12,17 @@ import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/** The faults that a {@link Cluster} makes, on real or virtual time: each has an id, is proved, and can be healed by itself. */
+/**
+ * Injects faults on behalf of a {@link Cluster}, in real or virtual time. Each fault gets an id and can be healed
+ * individually, and the links that it cuts are verified with probe messages.
+ */
 final class ClusterFaults {
     private static final long ASK_MS = 10_000;
 
-    /** A fault that nobody heals, because this process was killed, heals by itself. */
+    /**
+     * The time after which a fault expires, so that it does not stay active if this process is killed before healing
+     * it.
+     */
     private static final long FAULT_MS = TimeUnit.MINUTES.toMillis(10);
 
     private final KvClient client;
@@ -43,7 +49,9 @@ final class ClusterFaults {
         return made;
     }
 
-    /** The id behind all that are in force, as {@code kvctl} gives them. */
+    /**
+     * Returns a new fault id in the format that {@code kvctl} uses, with a higher number than that of any active fault.
+     */
     private String nextId() {
         nodes.inForce().forEach(fault -> lastFault = Math.max(lastFault, RunningFaults.number(fault.id())));
         return "f" + ++lastFault;
@@ -74,7 +82,11 @@ final class ClusterFaults {
             return id;
         }
 
-        /** @throws UserException if a node that is there did not answer */
+        /**
+         * Removes the fault from all nodes.
+         *
+         * @throws UserException if the request to a node timed out, so that the node may still enforce the fault
+         */
         @Override
         public void heal() {
             List<String> silent = nodes.heal(List.of(id));

@@ -9,13 +9,16 @@ import java.util.stream.Collectors;
 import kvctl.protocol.Fault;
 
 /**
- * A fault that is to be made.
+ * The specification of a fault to inject.
  *
- * @param text the command that makes it, for people
- * @param rules what its nodes and links do then
+ * @param text the command that injects the fault, for display to users
+ * @param rules the rules that define how the affected nodes and links behave while the fault is active
  */
 public record FaultSpec(String text, List<Fault> rules) {
-    /** All links between some nodes and others, both ways. */
+    /**
+     * The set of all network links between the nodes in {@code some} and the nodes in {@code others}, in both
+     * directions.
+     */
     public record Links(Collection<String> some, Collection<String> others) {
         private String text() {
             String one = String.join(",", some);
@@ -25,17 +28,17 @@ public record FaultSpec(String text, List<Fault> rules) {
         }
     }
 
-    /** What one link does. */
+    /** Creates the fault rule for one directed link, given the ids of its source and destination nodes. */
     public interface Rule {
         Fault of(int from, int to);
     }
 
     /**
-     * The same on many links.
+     * Creates a fault that applies the same rule to all of the given links, in both directions.
      *
-     * @param verb the command
-     * @param amount what stands behind the links in it
-     * @param ids of nodes by their names
+     * @param verb the name of the command that injects the fault, such as {@code cut}
+     * @param amount the text that follows the links in that command, such as a delay; may be empty
+     * @param ids maps node names to node ids
      */
     public static FaultSpec of(String verb, List<Links> links, String amount, Rule rule, ToIntFunction<String> ids) {
         Set<Fault> rules = new LinkedHashSet<>();

@@ -39,16 +39,17 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * A cluster for a program's own tests, made by {@link Cluster#start}. Each node is a process of this machine with a free port and a
- * folder of its own. All of it is gone when this is closed, and the nodes end with the program however that ends.
+ * A temporary cluster for an application's own tests, created by {@link Cluster#start}. Each node is a local process
+ * with a free port and its own directory. Closing the cluster kills the nodes and deletes their files. The nodes also
+ * exit when the application's JVM terminates for any reason.
  *
- * <p>Methods that do something return when it is done, and throw a {@link UserException} if it can't be. Nodes are called n1, n2
- * and so on.
+ * <p>Operations block until they are complete and throw a {@link UserException} if they fail. The nodes are named n1,
+ * n2 and so on.
  */
 public final class LocalCluster implements AutoCloseable {
     private static final String PREFIX = "kvctl-test-";
     private static final String NAME = "test";
-    /** Nodes of a test are gone before much compiling pays off. */
+    /** JVM options that limit JIT compilation, because test nodes exit before most of it would pay off. */
     private static final List<String> SHORT_LIVED =
             List.of("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=10");
 
@@ -92,7 +93,7 @@ public final class LocalCluster implements AutoCloseable {
         this.running = new RunningCluster(topology.shardMap(), credentials(), this::connect, new Processes());
     }
 
-    /** For {@link Cluster#start}. */
+    /** Implements {@link Cluster#start}. */
     static LocalCluster start(int nodes) {
         removeOld();
         for (int attempt = 1; ; attempt++) {
@@ -102,7 +103,7 @@ public final class LocalCluster implements AutoCloseable {
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             } catch (UserException e) {
-                if (attempt == TRIES) { // Others may take a port that was free.
+                if (attempt == TRIES) { // Another process may have taken a port that was free.
                     throw e;
                 }
             }
@@ -127,7 +128,7 @@ public final class LocalCluster implements AutoCloseable {
         return Topology.parse(NAME, text.toString());
     }
 
-    /** A program that was killed could not delete its folder. */
+    /** Deletes the directories of test clusters whose JVM was killed before it could clean up. */
     private static void removeOld() {
         try (Stream<Path> found = Files.list(Path.of(System.getProperty("java.io.tmpdir")))) {
             found.filter(home -> home.getFileName().toString().startsWith(PREFIX))
@@ -138,7 +139,7 @@ public final class LocalCluster implements AutoCloseable {
                             .isPresent())
                     .forEach(home -> act(() -> ClusterDir.deleteTree(home)));
         } catch (IOException | UncheckedIOException e) {
-            return; // Somebody else's, or just being deleted.
+            return; // The directory belongs to another user or is being deleted concurrently.
         }
     }
 
@@ -159,12 +160,12 @@ public final class LocalCluster implements AutoCloseable {
 
         @Override
         public void say(String who, String step) {
-            // Nobody watches.
+            // Startup progress is not displayed.
         }
 
         @Override
         public void tell(String text) {
-            // It stands in the exception, too.
+            // A failed startup is reported by an exception instead.
         }
     }
 
@@ -182,17 +183,23 @@ public final class LocalCluster implements AutoCloseable {
 
     // --- clients ---
 
-    /** Addresses of all nodes, such as {@code 127.0.0.1:40123}: for clients of HTTP and Redis, too. */
+    /**
+     * Returns the addresses of all nodes, such as {@code 127.0.0.1:40123}. HTTP and Redis clients use the same
+     * addresses.
+     */
     public List<String> addresses() {
         return topology.nodes().stream().map(Topology.Node::address).toList();
     }
 
-    /** A new client that knows all nodes; the caller closes it. */
+    /** Creates a client that knows the addresses of all nodes. The caller must close it. */
     public KvClient client() {
         return connect(0, REQUEST_MS);
     }
 
-    /** A new client beside a node: while that is cut off, the client reaches no other. */
+    /**
+     * Creates a client that is co-located with the given node: while that node is isolated, the client cannot reach any
+     * other node. The caller must close it.
+     */
     public KvClient clientBeside(String node) {
         return connect(id(node), REQUEST_MS);
     }
@@ -215,13 +222,16 @@ public final class LocalCluster implements AutoCloseable {
         return topology.node(node).id();
     }
 
-    // --- what there is ---
+    // --- cluster state ---
 
     public List<String> nodes() {
         return topology.nodes().stream().map(Topology.Node::name).toList();
     }
 
-    /** The node that leads the group which has this key. Waits for an election. */
+    /**
+     * Returns the name of the node that leads the group that owns the key. If the group has no leader, waits until one
+     * is elected.
+     */
     public String leaderOf(String key) {
         return await("a leader for '" + key + "'", view -> {
             ShardMap map = view.map();
@@ -231,7 +241,7 @@ public final class LocalCluster implements AutoCloseable {
         });
     }
 
-    /** Waits until every node answers and each group has a leader that all follow. */
+    /** Waits until every node responds and every group has a leader that all of its replicas follow. */
     public void awaitHealthy() {
         await("a healthy cluster", view -> view.isHealthy() ? view : null);
     }
@@ -250,7 +260,10 @@ public final class LocalCluster implements AutoCloseable {
 
     // --- processes ---
 
-    /** Kills nodes at once, as a power cut does (SIGKILL). Nodes that are already down are skipped. */
+    /**
+     * Kills nodes immediately with SIGKILL. This simulates a process crash, not a power failure: unsynced writes
+     * survive in the operating system's page cache. Nodes that are already down are skipped.
+     */
     public void kill(String... nodes) {
         running.kill(named(nodes));
     }
@@ -316,18 +329,18 @@ public final class LocalCluster implements AutoCloseable {
         if (closed) {
             throw new IllegalStateException("The cluster is closed.");
         }
-        Arrays.stream(nodes).forEach(topology::node); // Fails with a list of those that there are.
+        Arrays.stream(nodes).forEach(topology::node); // Throws for an unknown name, listing the valid ones.
         return Arrays.stream(nodes).distinct().toList();
     }
 
     // --- links ---
 
-    /** Cuts the link between two nodes, both ways. */
+    /** Cuts the network link between two nodes in both directions. */
     public void cut(String one, String other) {
         cut(new FaultSpec.Links(named(one), named(other)));
     }
 
-    /** Cuts each of these nodes off from all others. */
+    /** Isolates each of the given nodes by cutting its links to all other nodes. */
     public void isolate(String... nodes) {
         cut(new FaultSpec.Links(named(nodes), nodes()));
     }
@@ -336,13 +349,13 @@ public final class LocalCluster implements AutoCloseable {
         faults.add(running.make(FaultSpec.of("cut", List.of(links), "", Fault.Cut::new, this::id), 0));
     }
 
-    /** All links work again. */
+    /** Restores all links that were cut by {@link #cut(String, String)} or {@link #isolate}. */
     public void heal() {
         faults.forEach(Cluster.ActiveFault::heal);
         faults.clear();
     }
 
-    // --- the end ---
+    // --- shutdown ---
 
     @Override
     public void close() {
@@ -362,7 +375,10 @@ public final class LocalCluster implements AutoCloseable {
         void run() throws IOException;
     }
 
-    /** Completes an action even on an interrupted thread, such as that of a test that timed out. The interrupt is kept. */
+    /**
+     * Runs an action to completion even on an interrupted thread, such as that of a test that timed out. The thread's
+     * interrupt status is preserved.
+     */
     private static void act(Deed deed) {
         boolean wasInterrupted = Thread.interrupted();
         try {

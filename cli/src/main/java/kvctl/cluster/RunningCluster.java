@@ -9,7 +9,7 @@ import kvctl.cluster.view.Survey;
 import kvctl.cluster.view.Time;
 import kvctl.protocol.ShardMap;
 
-/** Nodes that run as processes, here or elsewhere. */
+/** A {@link Cluster} whose nodes are real processes, on this machine or on others. */
 public final class RunningCluster extends Time.Real implements Cluster, AutoCloseable {
     private static final long CLIENT_MS = 10_000;
 
@@ -20,13 +20,17 @@ public final class RunningCluster extends Time.Real implements Cluster, AutoClos
     private final KvClient orders;
     private final ClusterFaults faults;
 
-    /** Makes clients of the cluster. */
+    /** A factory for clients of the cluster. */
     public interface Connector {
-        /** @param place id of the node beside which the client counts as being; 0: none */
+        /**
+         * Creates a client with the given request timeout.
+         *
+         * @param colocatedNodeId the id of the node that the client is treated as co-located with, or 0 for none
+         */
         KvClient connect(int place, long timeoutMs);
     }
 
-    /** The node processes of this machine. */
+    /** Kills and starts the cluster's node processes on this machine. */
     public interface Processes {
         void kill(Collection<String> nodes);
 

@@ -21,9 +21,15 @@ import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/** Tells running nodes to break their links, disks and clocks, and proves that cut links let nothing through. */
+/**
+ * Injects network, disk and clock faults into running nodes, removes them, and verifies with probe messages that cut
+ * links deliver nothing.
+ */
 public final class RunningFaults {
-    /** A probe that has not come by then does not come: on this machine it takes a millisecond. */
+    /**
+     * How long to wait for a probe before concluding that it was dropped. On a single machine, a probe takes about a
+     * millisecond.
+     */
     private static final long PROBE_MS = 250;
 
     private static final long PROBE_STEP_MS = 25;
@@ -32,17 +38,20 @@ public final class RunningFaults {
     private final Asker asker;
     private final LongConsumer pause;
 
-    /** What a node is to be asked. */
+    /** A fault-injection request and the name of the node to send it to. */
     public record Question(String node, Request.OfFaults request) {}
 
     /**
-     * What came of a question.
+     * The result of sending a request to one node.
      *
-     * @param response null if there is none
-     * @param problem why not, or why the node did not do it; null if it did
+     * @param response the node's response, or null if there is none
+     * @param problem the reason why there is no response or the node rejected the request; null on success
      */
     public record Answer(String node, Response response, KvException problem) {
-        /** It is there, but does not speak; its faults end with its process, not before. */
+        /**
+         * Returns true if the request timed out. The node's process then probably still exists, and it enforces its
+         * faults until it exits.
+         */
         public boolean mayStillEnforce() {
             return problem != null && problem.code() == KvException.Code.TIMED_OUT;
         }
@@ -52,27 +61,34 @@ public final class RunningFaults {
         }
     }
 
-    /** Asks nodes, all at the same time; the answers are in the order of the questions. */
+    /** Sends requests to nodes concurrently and returns the results in the order of the requests. */
     public interface Asker {
         List<Answer> ask(List<Question> questions);
     }
 
     /**
-     * What probes found out.
+     * The result of verifying cut links with probe messages.
      *
-     * @param cuts links that were probed
-     * @param open those that let messages through
+     * @param cuts the number of cut links that were probed
+     * @param open the number of those links that still delivered a message
      */
     public record Proof(int cuts, int open) {}
 
-    /** @param pause waits for so many milliseconds */
+    /**
+     * Creates a fault injector for the nodes in the shard map.
+     *
+     * @param pause sleeps for the given number of milliseconds
+     */
     public RunningFaults(ShardMap map, Asker asker, LongConsumer pause) {
         this.map = map;
         this.asker = asker;
         this.pause = pause;
     }
 
-    /** Sends all questions at once, for an {@link Asker}. It never fails: a failure is that node's answer. */
+    /**
+     * Sends all requests concurrently, as a helper for implementing {@link Asker}. The returned future never fails: the
+     * failure of a request is reported in that node's {@link Answer}.
+     */
     public static CompletableFuture<List<Answer>> answers(
             List<Question> questions, Function<Question, CompletableFuture<Response>> send) {
         List<CompletableFuture<Answer>> asked = new ArrayList<>();
@@ -85,7 +101,10 @@ public final class RunningFaults {
                 .thenApply(done -> asked.stream().map(CompletableFuture::join).toList());
     }
 
-    /** The number in an id that kvctl has given, such as f3; 0 for ids that others have given. */
+    /**
+     * Returns the number in a fault id that kvctl assigned, such as 3 for {@code f3}, or 0 for an id in any other
+     * format.
+     */
     public static int number(String id) {
         return id.matches("f[0-9]{1,8}") ? Integer.parseInt(id.substring(1)) : 0;
     }
@@ -94,28 +113,31 @@ public final class RunningFaults {
         return map.nodeId(node);
     }
 
-    /** The nodes that have a part in a rule. */
+    /** Returns the nodes that a rule involves: both endpoints of a link rule, or the single node of a node rule. */
     private List<String> ends(Fault rule) {
         return rule instanceof Fault.OfLink link
                 ? List.of(map.nodeName(link.from()), map.nodeName(link.to()))
                 : List.of(map.nodeName(((Fault.OfNode) rule).node()));
     }
 
-    /** All nodes that have a part in the fault. */
+    /** Returns the names of all nodes that the fault involves. */
     public Set<String> concerned(FaultSpec fault) {
         Set<String> nodes = new TreeSet<>();
         fault.rules().forEach(rule -> nodes.addAll(ends(rule)));
         return nodes;
     }
 
-    /** Asks all nodes the same. */
+    /** Sends the same request to all nodes and returns their results. */
     public List<Answer> askAll(Request.OfFaults request) {
         return asker.ask(map.nodes().stream()
                 .map(node -> new Question(node.name(), request))
                 .toList());
     }
 
-    /** The faults that the nodes enforce; one that several of them have a part in is there once for each. */
+    /**
+     * Returns the active faults reported by the nodes. A fault that involves several nodes appears once for each of
+     * them.
+     */
     public List<FaultStatus> inForce() {
         return askAll(new Request.ListFaults()).stream()
                 .flatMap(answer ->
@@ -124,12 +146,13 @@ public final class RunningFaults {
     }
 
     /**
-     * Tells all nodes concerned.
+     * Injects a fault into all nodes that it involves.
      *
-     * @param forMs until it heals by itself; 0: it stays
-     * @param seed of its dice
-     * @return those that did not answer, so that only the other ends enforce it
-     * @throws UserException if a node refuses it, or no end of a link answers; nothing is in force then
+     * @param forMs the time after which the fault expires, or 0 if it stays until it is healed
+     * @param seed the seed for the fault's random decisions
+     * @return the nodes that did not respond; faults on their links are enforced only by the other endpoint
+     * @throws UserException if a node rejects the fault, or if none of the nodes involved in one of its rules responds;
+     *     the fault is then rolled back
      */
     public Set<String> tell(String id, FaultSpec fault, long forMs, long seed) {
         String text = fault.text().substring(0, Math.min(fault.text().length(), Limits.FAULT_TEXT_MAX));
@@ -162,10 +185,10 @@ public final class RunningFaults {
     }
 
     /**
-     * Ends faults wherever they are in force.
+     * Removes the given faults from all nodes.
      *
-     * @param ids {@code ""}: all
-     * @return nodes that are there and did not answer, so may still have them
+     * @param ids the fault ids; the empty id {@code ""} matches all faults
+     * @return the nodes whose request timed out and that may therefore still enforce the faults
      */
     public List<String> heal(Collection<String> ids) {
         List<Question> questions = new ArrayList<>();
@@ -180,10 +203,11 @@ public final class RunningFaults {
     }
 
     /**
-     * Sends a message over each link that is cut.
+     * Verifies a fault by sending a probe message over each link that it cuts and counting the probes that arrive.
      *
-     * @param silent nodes that can't be asked for it
-     * @param nowNs numbers the messages, so that those of other proofs are not taken for them
+     * @param unresponsive nodes that do not respond; their links are not probed
+     * @param nowNs the current time, from which the probes are numbered so that they are not confused with those of
+     *     another verification
      */
     public Proof prove(FaultSpec fault, Set<String> silent, long nowNs) {
         List<Fault.Cut> cuts = fault.rules().stream()

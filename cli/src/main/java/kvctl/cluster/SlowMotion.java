@@ -12,9 +12,12 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.text.UserException;
 
-/** A fault that breaks nothing: all clocks run slower and all messages take a while, so that people can follow an election. */
+/**
+ * Slows down a cluster so that users can watch an election. Slow motion is implemented as a harmless fault that reduces
+ * the clock rate of all nodes and delays all messages between them.
+ */
 public final class SlowMotion {
-    /** Its id among the faults. There is one at most. */
+    /** The id of the slow-motion fault. A cluster has at most one such fault. */
     public static final String ID = "slow";
 
     public static final int FACTOR_MOST = 1000;
@@ -24,7 +27,11 @@ public final class SlowMotion {
 
     private SlowMotion() {}
 
-    /** The factor that a word means: a number, on or off. @throws UserException if it means none */
+    /**
+     * Parses a slowdown factor: a number, {@code on} (10) or {@code off} (1).
+     *
+     * @throws UserException if the argument is not a valid factor
+     */
     public static int factor(String word) {
         String number = word.equals("off") ? "1" : word.equals("on") ? "10" : word.replaceFirst("[x×]$", "");
         int factor = number.matches("[0-9]{1,4}") ? Integer.parseInt(number) : 0;
@@ -35,7 +42,7 @@ public final class SlowMotion {
         return factor;
     }
 
-    /** How many times slower the clocks run; 1 without slow motion. */
+    /** Returns the factor by which the given active faults slow down the clocks, or 1 if slow motion is off. */
     public static int factor(Collection<FaultStatus> faults) {
         return faults.stream()
                 .filter(fault -> fault.id().equals(ID))
@@ -51,9 +58,9 @@ public final class SlowMotion {
     }
 
     /**
-     * Sets the speed of all nodes that answer.
+     * Sets the slowdown factor on all nodes that respond.
      *
-     * @param factor 1 ends slow motion
+     * @param factor the slowdown factor; 1 turns slow motion off
      */
     public static void set(RunningFaults faults, int factor) {
         if (factor == 1) {
@@ -67,13 +74,14 @@ public final class SlowMotion {
         faults.tell(ID, new FaultSpec(ID + " " + factor, rules(nodeIds, factor)), 0, 0);
     }
 
-    /** The clocks of these nodes, and the links between them. */
+    /** Returns the fault rules that slow down the clocks of the given nodes and delay the links between them. */
     public static List<Fault> rules(List<Integer> nodeIds, int factor) {
         List<Fault> rules = new ArrayList<>();
         for (int from : nodeIds) {
             int first = Math.max(Fault.RATE_MIN, PERMILLE / factor);
             rules.add(new Fault.ClockRate(from, first));
-            if (first > PERMILLE / factor) { // No single rule is that slow, but rates multiply.
+            if (first > PERMILLE / factor) {
+                // The rate is below the minimum for a single rule, so add a second rule: clock rates multiply.
                 rules.add(new Fault.ClockRate(from, PERMILLE * PERMILLE / factor / first));
             }
             nodeIds.stream().filter(to -> to != from).forEach(to -> rules.add(new Fault.Delay(from, to, DELAY_MS, 0)));
@@ -82,9 +90,10 @@ public final class SlowMotion {
     }
 
     /**
-     * Gives nodes that came back the speed of the others: with a quick clock a node would take its leader for dead.
+     * Gives restarted nodes the same slowdown factor as the rest of the cluster. A node with a faster clock would
+     * otherwise conclude that its leader has failed.
      *
-     * @param others names of the nodes that ran meanwhile
+     * @param others the names of the nodes that kept running
      */
     public static void align(RunningFaults faults, Set<String> others) {
         Map<String, Integer> factors = new HashMap<>();

@@ -1,9 +1,11 @@
 /**
- * A cluster, for everybody who looks at one, waits for it, breaks or changes it: commands, the page, tests. Nothing here and below
- * prints, reads a command line or knows a terminal.
+ * Inspects and controls a cluster on behalf of the commands, the web UI and tests: polls its status, waits for it,
+ * injects faults and changes it. Code in this package and its subpackages never prints, parses a command line or uses a
+ * terminal.
  *
- * <p>{@link kvctl.cluster.LocalCluster} starts one for a program's own tests. {@link kvctl.cluster.Cluster} is any, whoever runs its
- * nodes. Below it stand {@code process}, the nodes on this machine; {@code view}, what nodes say and how that is judged; and {@code
- * local}, the files of clusters on this machine.
+ * <p>{@link kvctl.cluster.LocalCluster} starts a cluster for an application's own tests. {@link kvctl.cluster.Cluster}
+ * represents any cluster, regardless of what runs its nodes. The subpackages are {@code process}, which manages the
+ * node processes on this machine; {@code view}, which collects and evaluates the status of the nodes; and
+ * {@code local}, which manages the files of local clusters.
  */
 package kvctl.cluster;

@@ -14,20 +14,25 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * A moment of a cluster, kept under a name:
+ * A named point-in-time copy of a local cluster, with this layout:
  *
  * <pre>
- * CLUSTER/checkpoints/NAME/topology.yaml, applied.yaml    as they were in the cluster's own directory
- *                          nodes/NODE/...                 all that the node had on the disk, but for its log
- *                          manifest.properties            {@link Manifest}
+ * CLUSTER/checkpoints/NAME/topology.yaml, applied.yaml    copies of the files in the cluster's directory
+ *                          nodes/NODE/...                 all of the node's files except its log output
+ *                          manifest.properties            {@link CheckpointManifest}
  * </pre>
  *
- * <p>It gets its name when it is whole ({@link StagingDirectory}), and nothing in it changes after that.
+ * <p>A checkpoint is written to a {@link StagingDirectory} and gets its name only when it is complete. It is immutable
+ * after that.
  */
 public record Checkpoint(ClusterDir cluster, String name) {
     private static final String FOLDER = "checkpoints";
 
-    /** @throws UserException (usage) if no checkpoint may have the name */
+    /**
+     * Returns the cluster's checkpoint with the given name, whether or not it exists.
+     *
+     * @throws UserException a usage error if the name is not a valid checkpoint name
+     */
     public static Checkpoint of(ClusterDir cluster, String name) {
         if (!Topology.isName(name)) {
             throw UserException.usage(
@@ -37,7 +42,11 @@ public record Checkpoint(ClusterDir cluster, String name) {
         return new Checkpoint(cluster, name);
     }
 
-    /** As above. @throws UserException (usage) if there is none, with those that there are */
+    /**
+     * Returns the cluster's existing checkpoint with the given name.
+     *
+     * @throws UserException a usage error that lists the existing checkpoints if none has that name
+     */
     public static Checkpoint known(ClusterDir cluster, String name) {
         Checkpoint checkpoint = of(cluster, name);
         if (checkpoint.exists()) {
@@ -50,7 +59,7 @@ public record Checkpoint(ClusterDir cluster, String name) {
                 "kvctl checkpoint save " + name + " saves the current state under this name");
     }
 
-    /** By name. */
+    /** Returns all checkpoints of the cluster, sorted by name. */
     public static List<Checkpoint> all(ClusterDir cluster) {
         List<Checkpoint> all = new ArrayList<>();
         try (DirectoryStream<Path> paths =
@@ -66,7 +75,10 @@ public record Checkpoint(ClusterDir cluster, String name) {
         return all;
     }
 
-    /** What is there of a checkpoint that is being written or deleted. It has a name that no checkpoint can have. */
+    /**
+     * Returns the temporary directory that holds a checkpoint while it is being written or deleted. Its name is not a
+     * valid checkpoint name, so the two cannot collide.
+     */
     public static Path unfinished(ClusterDir cluster) {
         return cluster.root().resolve(FOLDER).resolve(".unfinished");
     }
@@ -83,7 +95,11 @@ public record Checkpoint(ClusterDir cluster, String name) {
         return folder.resolve("manifest.properties");
     }
 
-    /** @throws UserException if it can't be read */
+    /**
+     * Reads the checkpoint's manifest.
+     *
+     * @throws UserException if the manifest cannot be read
+     */
     public Manifest manifest() {
         Path file = manifestFile(folder());
         try {
@@ -99,12 +115,15 @@ public record Checkpoint(ClusterDir cluster, String name) {
         }
     }
 
-    /** The cluster's topology then. */
+    /** Returns the topology that the cluster had when the checkpoint was saved. */
     public Topology topology() {
         return StoredTopology.read(new ClusterDir(folder()));
     }
 
-    /** Whoever calls it holds the cluster's lock. After a crash it is there as a whole, or it is not. */
+    /**
+     * Deletes the checkpoint atomically: after a crash, it is either intact or absent. The caller must hold the
+     * cluster's lock.
+     */
     public void delete() throws IOException {
         Path gone = unfinished(cluster);
         ClusterDir.deleteTree(gone);

@@ -28,40 +28,44 @@ import kvctl.text.Tokens;
 import kvctl.text.UserException;
 
 /**
- * Where one cluster of this machine keeps what must survive its launcher:
+ * The state directory of a local cluster. It holds everything that must outlive the command that launched the cluster:
  *
  * <pre>
  * HOME/clusters/NAME/topology.yaml         the effective topology
  *                    cluster.properties    {@link Endpoints}
- *                    launch.properties     {@link Launch}; only while the cluster is meant to be up
- *                    lock                  held by the command that changes the cluster
- *                    tokens/admin.token    opens what changes or breaks the cluster
+ *                    launch.properties     {@link Launch}; exists only while the cluster should be up
+ *                    lock                  held by the command that is modifying the cluster
+ *                    tokens/admin.token    authorizes changes to the cluster and fault injection
  *                    run/NODE.properties   {@link NodeRun}
  *                    nodes/NODE/data, log
  *                    stage                 {@link ProgramHostDir}
  *                    checkpoints/NAME      {@link Checkpoint}
- *                    restored              name of the checkpoint that it was put back to last
+ *                    restored              name of the most recently restored checkpoint
  * </pre>
  *
- * <p>Directories are 0700 and files 0600; files are replaced as a whole (written beside, synced, renamed), so a reader
- * sees the old or the new content, and each has its {@link MirroredFile}. It is no lock: commands that change something take one.
+ * <p>Directories have mode 0700 and files 0600. Files are replaced atomically (a temporary file is written, synced and
+ * renamed), so a reader sees either the old or the new content, and each has a backup copy ({@link MirroredFile}). This
+ * class does no locking: commands that modify the cluster must acquire its lock.
  *
- * @param root HOME/clusters/NAME
+ * @param root the directory HOME/clusters/NAME
  */
 public record ClusterDir(Path root) {
-    /** The same rule as for the names in a topology, so that a name is always a safe file name. */
+    /**
+     * The pattern for cluster names. It is the same as for names in a topology, so a valid name is always a safe file
+     * name.
+     */
     private static final String NAME = "[A-Za-z0-9][A-Za-z0-9._-]{0,62}";
 
-    /** HOME/current: the name of the cluster that was chosen. */
+    /** The file HOME/current, which holds the name of the cluster that the user selected as the current one. */
     private static final String CHOICE = "current";
 
     private static final int TOKEN_BYTES = 32;
 
     /**
-     * The directory of that name, whether it exists or not.
+     * Returns the directory of the cluster with the given name, whether or not it exists.
      *
-     * @param home see {@link Home}
-     * @throws UserException (usage) if no cluster may have the name
+     * @param home kvctl's state directory; see {@link KvctlHome}
+     * @throws UserException a usage error if the name is not a valid cluster name
      */
     public static ClusterDir of(Path home, String name) {
         if (!name.matches(NAME)) {
@@ -72,7 +76,7 @@ public record ClusterDir(Path root) {
         return new ClusterDir(clusters(home).resolve(name));
     }
 
-    /** Every directory in HOME/clusters, by name; also those without a cluster in it. */
+    /** Returns every directory in HOME/clusters, sorted by name, including those that do not contain a cluster. */
     public static List<ClusterDir> all(Path home) {
         List<ClusterDir> all = new ArrayList<>();
         try (DirectoryStream<Path> paths = Files.newDirectoryStream(clusters(home), Files::isDirectory)) {
@@ -87,10 +91,11 @@ public record ClusterDir(Path root) {
     }
 
     /**
-     * The cluster that a command without a name means: the one that was {@link #choose chosen}; else, of those that
-     * were not brought down, the one that was started last, also if all its nodes were killed; else the last of all.
+     * Returns the cluster that commands use when no cluster is named. This is the cluster selected with
+     * {@link #choose}, if any. Otherwise it is the most recently started cluster that has not been brought down, even
+     * if all of its nodes were killed. If all clusters are down, it is the most recently started one.
      *
-     * @return empty if there is none at all
+     * @return the current cluster, or empty if there are no clusters
      */
     public static Optional<ClusterDir> current(Path home) {
         List<ClusterDir> known = known(home);
@@ -113,24 +118,26 @@ public record ClusterDir(Path root) {
         try {
             return Files.readString(home.resolve(CHOICE)).strip();
         } catch (IOException e) {
-            return ""; // None was, as a rule.
+            return ""; // Usually this means that no cluster was selected.
         }
     }
 
-    /** Makes it the current one until another one is chosen or started. */
+    /** Selects this cluster as the current cluster until another one is selected or started. */
     public void choose() throws IOException {
         writeAtomically(home().resolve(CHOICE), (name() + "\n").getBytes(StandardCharsets.US_ASCII));
     }
 
-    /** The one that was started last is the current one again. */
+    /**
+     * Clears the selection made by {@link #choose}, so that the most recently started cluster is the current one again.
+     */
     public static void chooseNone(Path home) throws IOException {
         Files.deleteIfExists(home.resolve(CHOICE));
     }
 
     /**
-     * The cluster of that name, running or not.
+     * Returns the existing cluster with the given name, whether or not it is running.
      *
-     * @throws UserException (usage) naming those that there are
+     * @throws UserException a usage error that lists the existing clusters if none has that name
      */
     public static ClusterDir known(Path home, String name) {
         ClusterDir dir = of(home, name);
@@ -145,12 +152,15 @@ public record ClusterDir(Path root) {
                         + " starts a new one; with -f FILE it starts the cluster in that file");
     }
 
-    /** The clusters of this machine that have a node at that address, up or down; many begin at the same port. */
+    /**
+     * Returns the local clusters, running or not, that have a node at the given address. There may be several, because
+     * clusters often use the same ports.
+     */
     public static List<ClusterDir> having(Path home, String address) {
         return all(home).stream().filter(dir -> dir.nodeAt(address) != null).toList();
     }
 
-    /** The one whose node at that address runs; null if there is none. */
+    /** Returns the local cluster that has a live node process at the given address, or null if there is none. */
     public static ClusterDir running(Path home, String address) {
         return having(home, address).stream()
                 .filter(dir -> dir.state(dir.nodeAt(address)).alive())
@@ -158,7 +168,7 @@ public record ClusterDir(Path root) {
                 .orElse(null);
     }
 
-    /** Its name; null if there is no such node. */
+    /** Returns the name of this cluster's node at the given address, or null if there is no such node. */
     private String nodeAt(String address) {
         String wanted = Endpoints.address(address).replace("localhost", "127.0.0.1");
         try {
@@ -169,15 +179,16 @@ public record ClusterDir(Path root) {
             }
             return null;
         } catch (UncheckedIOException e) {
-            return null; // There is no cluster in this directory, or none any more.
+            return null; // The directory contains no cluster, or the cluster was just deleted.
         }
     }
 
     /**
-     * The cluster of that name, or the current one if {@code name} is null.
+     * Returns the cluster with the given name, or the current cluster if {@code name} is null.
      *
-     * @param name also the address of a node that runs
-     * @throws UserException (unreachable) if there is none
+     * @param name a cluster name, the address of a running node, or null
+     * @throws UserException an "unreachable" error if there is no such cluster, or a usage error if no local node runs
+     *     at the address
      */
     public static ClusterDir selected(Path home, String name) {
         if (name != null && name.indexOf(':') >= 0) {
@@ -196,10 +207,10 @@ public record ClusterDir(Path root) {
     }
 
     /**
-     * What is said when the cluster does not run here. Whoever has one with data is told how to start that one and no
-     * other.
+     * Creates the error for a cluster that is not running on this machine. If the cluster exists, the hint shows how to
+     * start that cluster with its data rather than a new one.
      *
-     * @param name null if there is none at all
+     * @param name the name of the cluster, or null if there are no clusters at all
      */
     public static UserException noneRuns(Path home, String name, Throwable cause) {
         List<String> others =
@@ -209,7 +220,8 @@ public record ClusterDir(Path root) {
         if (isKnown && of(home, name).isUp()) {
             boolean isCurrent =
                     current(home).filter(dir -> dir.name().equals(name)).isPresent();
-            start = "kvctl " + (isCurrent ? "" : "-c " + name + " ") + "start all"; // Only its nodes were killed.
+            // The cluster was not brought down; its nodes were only killed.
+            start = "kvctl " + (isCurrent ? "" : "-c " + name + " ") + "start all";
         }
         return new UserException(
                 ExitCode.UNREACHABLE,
@@ -220,28 +232,36 @@ public record ClusterDir(Path root) {
                 cause);
     }
 
-    /** Deletes everything of the cluster. @throws IOException if something is left */
+    /**
+     * Deletes the cluster's directory with all of its contents.
+     *
+     * @throws IOException if any file cannot be deleted
+     */
     public void delete() throws IOException {
-        // The endpoints go first: what is left after a crash in between is no cluster any more, only a leftover.
+        // Delete the endpoints file first, so that files left behind by a crash are not mistaken for a cluster.
         MirroredFile.delete(endpointsFile());
         deleteTree(root);
     }
 
-    /** Deletes all that a node has here; it does not run. */
+    /** Deletes a node's run file, data and logs. The node must not be running. */
     public void forgetNode(String node) throws IOException {
         forgetRun(node);
         deleteTree(nodeDir(node));
     }
 
-    /** As if it had never been started. */
+    /** Deletes a node's run file, so that the node appears never to have been started. */
     public void forgetRun(String node) throws IOException {
         MirroredFile.delete(runFile(node));
     }
 
-    /** Deletes everything of a node but its log. @return false if there was nothing */
+    /**
+     * Deletes all files in a node's directory except its log output. Does nothing if the node has an on-disk store.
+     *
+     * @return false if nothing was deleted
+     */
     public boolean forgetData(String node) throws IOException {
         if (Files.exists(dataDir(node).resolve("env"))) {
-            return false; // It was on the disk: the node will say that the topology is another one now.
+            return false; // The node has an on-disk store. Keep it; the node will report that the topology has changed.
         }
         List<Path> found = new ArrayList<>();
         try (DirectoryStream<Path> paths =
@@ -256,7 +276,7 @@ public record ClusterDir(Path root) {
         return !found.isEmpty();
     }
 
-    /** Deletes a file, or a folder with all that is in it, if it is there. */
+    /** Deletes a file, or a directory recursively. Does nothing if the path does not exist. */
     public static void deleteTree(Path top) throws IOException {
         if (Files.notExists(top, LinkOption.NOFOLLOW_LINKS)) {
             return;
@@ -280,12 +300,15 @@ public record ClusterDir(Path root) {
         return root.getParent().getParent();
     }
 
-    /** It holds a cluster's endpoints. */
+    /** Returns true if this directory contains a cluster, that is, if it has an endpoints file. */
     public boolean exists() {
         return MirroredFile.exists(endpointsFile());
     }
 
-    /** Also if all its nodes were killed; but not after the machine was started anew, which killed them all. */
+    /**
+     * Returns true if the cluster is running or was launched and not brought down. A cluster whose nodes were all
+     * killed still counts as up, unless the machine has rebooted since.
+     */
     private boolean isUp() {
         boolean wanted = launch().map(Launch::launcher)
                 .filter(launcher -> launcher.isEmpty() || launcher.get().life() != ProcessRef.Life.GONE)
@@ -296,7 +319,7 @@ public record ClusterDir(Path root) {
         return wanted && sinceBoot || running();
     }
 
-    /** A process of at least one node exists. */
+    /** Returns true if at least one node has a live process, running or paused. */
     public boolean running() {
         for (Endpoints.Node node : endpoints().nodes()) {
             Optional<NodeRun> run = run(node.name());
@@ -311,7 +334,9 @@ public record ClusterDir(Path root) {
         return root.resolve("topology.yaml");
     }
 
-    /** The last topology that the running cluster was brought to; may be missing. */
+    /**
+     * Returns the file that holds the topology most recently applied to the running cluster. The file may not exist.
+     */
     public Path appliedFile() {
         return root.resolve("applied.yaml");
     }
@@ -320,7 +345,10 @@ public record ClusterDir(Path root) {
         return root.resolve("restored");
     }
 
-    /** When it was last put back to a checkpoint, ms since 1970; 0: never. What clients saw before that may not be there. */
+    /**
+     * Returns the time of the last checkpoint restore in milliseconds since the epoch, or 0 if there was none. Data
+     * that clients saw before that time may no longer exist.
+     */
     public long restoredMs() {
         return restoredFile().toFile().lastModified();
     }
@@ -354,17 +382,18 @@ public record ClusterDir(Path root) {
         Path file = tokensDir().resolve(Access.ADMIN_FILE);
         try {
             if (!Files.exists(file) && !(exists() && running())) {
+                // The user deleted the token to get a new one, and no running node uses the old one.
                 Files.deleteIfExists(
-                        MirroredFile.copy(file)); // Somebody wants another one, and no node knows the old one.
+                        MirroredFile.copy(file));
                 return;
             }
             MirroredFile.mend(file);
         } catch (IOException e) {
-            // It is another user's, and stays as it is.
+            // The token file belongs to another user, so leave it unchanged.
         }
     }
 
-    /** Draws the administrator's token, unless there is one. Nodes that run already do not know it. */
+    /** Generates the admin token unless one exists. Nodes that are already running do not accept the new token. */
     public void makeToken() throws IOException {
         if (!hasToken()) {
             makeToken(tokensDir().resolve(Access.ADMIN_FILE));
@@ -372,7 +401,11 @@ public record ClusterDir(Path root) {
         }
     }
 
-    /** False: there is one already. */
+    /**
+     * Writes a new random token to the file unless the file exists.
+     *
+     * @return false if the file already exists
+     */
     public static boolean makeToken(Path file) throws IOException {
         if (Files.exists(file)) {
             return false;
@@ -387,15 +420,19 @@ public record ClusterDir(Path root) {
         return HexFormat.of().formatHex(chance);
     }
 
-    /** For commands that may change the cluster or break it. */
+    /**
+     * Returns the credentials for commands that modify the cluster or inject faults, with the admin token if it is
+     * readable.
+     */
     public Credentials credentials(Endpoints endpoints) {
         return credentials(endpoints, true);
     }
 
     /**
-     * What its nodes accept from this user.
+     * Returns the credentials with which the current user authenticates to the cluster's nodes.
      *
-     * @param admin the administrator's token if this user may read it; else that of data, or none if that is open
+     * @param admin whether to use the admin token if the user can read it; otherwise the data token is used, or no
+     *     token if data access requires none
      */
     public Credentials credentials(Endpoints endpoints, boolean admin) {
         Path tls = endpoints.tls().isEmpty() ? null : Path.of(endpoints.tls());
@@ -406,7 +443,10 @@ public record ClusterDir(Path root) {
         return new Credentials(token(isOurs ? tokensDir() : Path.of(endpoints.tokens()), admin), tls);
     }
 
-    /** The token in a folder of tokens that opens most of what is needed; empty if this user may read none. */
+    /**
+     * Reads a token from a token directory: the admin token if {@code admin} is true and that token is readable,
+     * otherwise the data token. Returns an empty string if the user can read neither.
+     */
     public static String token(Path folder, boolean admin) {
         for (String name :
                 admin ? new String[] {Access.ADMIN_FILE, Access.DATA_FILE} : new String[] {Access.DATA_FILE}) {
@@ -430,7 +470,11 @@ public record ClusterDir(Path root) {
         return nodeDir(node).resolve("log");
     }
 
-    /** @throws UncheckedIOException if the file cannot be read or is damaged */
+    /**
+     * Reads the cluster's endpoints file.
+     *
+     * @throws UncheckedIOException if the file cannot be read or is corrupt
+     */
     public Endpoints endpoints() {
         try {
             return MirroredFile.read(endpointsFile(), content -> Endpoints.of(PropertyFiles.parse(content)));
@@ -445,7 +489,11 @@ public record ClusterDir(Path root) {
         PropertyFiles.store(endpointsFile(), endpoints.toProperties());
     }
 
-    /** The node's last run; empty if it has none. @throws UncheckedIOException if the file is damaged */
+    /**
+     * Reads a node's run file, which describes its most recent process. Returns empty if the node has no run file.
+     *
+     * @throws UncheckedIOException if the file is corrupt
+     */
     public Optional<NodeRun> run(String node) {
         try {
             return Optional.of(
@@ -459,7 +507,7 @@ public record ClusterDir(Path root) {
         }
     }
 
-    /** What the node does now. */
+    /** Returns the current state of a node's process. */
     public NodeRun.State state(String node) {
         return run(node).map(NodeRun::now).orElse(NodeRun.State.NEW);
     }
@@ -468,7 +516,10 @@ public record ClusterDir(Path root) {
         PropertyFiles.storeOwn(runFile(node), run.toProperties(), root);
     }
 
-    /** How the cluster was brought up; empty if it was brought down since, or never up. */
+    /**
+     * Returns the options with which the cluster was launched, or empty if it was never launched or has been brought
+     * down since.
+     */
     public Optional<Launch> launch() {
         try {
             return Optional.of(
@@ -505,12 +556,12 @@ public record ClusterDir(Path root) {
                 properties.getProperty("born", ""));
     }
 
-    /** Makes the directory and what is missing above it, for this user only. */
+    /** Creates a directory and any missing parents, accessible only to the current user. */
     public static void createDirectories(Path dir) throws IOException {
         Files.createDirectories(dir, attributes("rwx------"));
     }
 
-    /** Replaces the file as a whole: after a crash it has the old or the new content. */
+    /** Replaces a file atomically and durably: after a crash, the file has either the old or the new content. */
     public static void writeAtomically(Path file, byte[] content) throws IOException {
         createDirectories(file.getParent());
         Path temp = Files.createTempFile(file.getParent(), "." + file.getFileName(), ".tmp", attributes("rw-------"));

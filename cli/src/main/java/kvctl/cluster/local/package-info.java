@@ -1,15 +1,17 @@
 /**
- * The clusters of this machine, as their files and processes show them.
+ * Manages the on-disk state of the clusters on this machine and identifies their processes.
  *
- * <p>{@link kvctl.cluster.local.ClusterDir} is what all commands share: nothing is kept in a daemon. A run file says what
- * was last done to a node and which process it has; what the process does now corrects it, and a pid counts only
- * together with the start that was recorded ({@link kvctl.cluster.local.ProcessRef}). So any terminal can stop, kill or
- * start any node, and a record that outlived its process is recognised.
+ * <p>All commands share state through {@link kvctl.cluster.local.ClusterDir}; there is no daemon. A node's run file
+ * records the node's process and the last action that a command applied to it. The recorded state is reconciled with
+ * the actual state of the process, and a pid is trusted only if the process also has the recorded start time
+ * ({@link kvctl.cluster.local.ProcessRef}). A node can therefore be stopped, killed or started from any terminal, and
+ * stale records are detected.
  *
- * <p>These small files are kept twice ({@link kvctl.cluster.local.MirroredFile}): one that is damaged or deleted comes back from its copy
- * with the next command.
+ * <p>These small files are stored twice ({@link kvctl.cluster.local.MirroredFile}), so the next command restores a
+ * corrupt or deleted file from its copy.
  *
- * <p>A {@link kvctl.cluster.local.Checkpoint} is a copy of all that a cluster's nodes had on the disk at one moment. {@link
- * kvctl.cluster.local.StagingDirectory} makes the copy, and {@link kvctl.cluster.local.Swap} puts one in the cluster's place.
+ * <p>A {@link kvctl.cluster.local.Checkpoint} is a point-in-time copy of the on-disk data of all nodes of a cluster.
+ * {@link kvctl.cluster.local.StagingDirectory} creates the copy, and {@link kvctl.cluster.local.CheckpointRestore}
+ * replaces the cluster's files with it.
  */
 package kvctl.cluster.local;
