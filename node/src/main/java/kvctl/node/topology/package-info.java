@@ -1,5 +1,6 @@
 /**
- * The file that says what a cluster is made of. {@link kvctl.node.topology.Topology} is the checked result, {@link
- * kvctl.node.topology.TopologyException} every problem of a file at once.
+ * Reads, validates and writes the topology file, which describes the nodes, groups and settings of a cluster.
+ * {@link kvctl.node.topology.Topology} is the validated result, and {@link kvctl.node.topology.TopologyException}
+ * reports all problems of a file at once.
  */
 package kvctl.node.topology;

@@ -2,7 +2,10 @@ package kvctl.node.resp.command;
 
 import java.util.Arrays;
 
-/** A key that maps compare by its bytes. Its order keeps them quick when a client chooses keys with the same hash. */
+/**
+ * A byte-array key with value equality, for use in maps. It is comparable so that hash maps stay fast even if a client
+ * chooses keys whose hash codes collide.
+ */
 public record Key(byte[] bytes) implements Comparable<Key> {
     @Override
     public boolean equals(Object other) {

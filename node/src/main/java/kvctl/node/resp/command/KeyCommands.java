@@ -13,9 +13,12 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.Txn;
 import kvctl.protocol.Txn.Condition;
 
-/** The meaning of each command on strings and keys, as a function of its words and a {@link OptimisticTxn}. The errors are those of Redis. */
+/**
+ * Implements the Redis string and key commands, each as a function of its arguments and an {@link OptimisticTxn}. The
+ * error messages match those of Redis.
+ */
 final class KeyCommands {
-    /** Bits of a value in Redis. */
+    /** The maximum number of bits in a Redis value, which bounds bit offsets. */
     private static final long BITS_MAX = 1L << 32;
 
     private static final String NO_NUMBER = "ERR value is not an integer or out of range";

@@ -8,8 +8,9 @@ import java.util.function.Supplier;
 import kvctl.node.net.Gateway;
 
 /**
- * Changes that depend on what is there: those of one key wait here for each other, instead of finding it changed again and
- * again. Whose turn comes too late is sent away, for who asked has given up by then (HAZARDS A4). Event loop only.
+ * Serializes read-modify-write commands per key, so that they wait in a FIFO queue instead of repeatedly conflicting
+ * with each other. A command whose deadline passes while it waits is rejected, because its client has given up by then
+ * (HAZARDS A4). Used only on the event loop.
  */
 public final class KeyLockQueue {
     private static final String TOO_LATE = "TRYAGAIN too many clients are changing this key at once";
@@ -24,7 +25,11 @@ public final class KeyLockQueue {
         this.node = node;
     }
 
-    /** @param sinceMs when the command came */
+    /**
+     * Runs {@code change} once all earlier commands on the same key have completed.
+     *
+     * @param startMs when the command's time limit started
+     */
     CompletableFuture<Reply> take(byte[] key, long sinceMs, Supplier<CompletableFuture<Reply>> change) {
         Turn turn = new Turn(sinceMs, change, new CompletableFuture<>());
         Key name = new Key(key);

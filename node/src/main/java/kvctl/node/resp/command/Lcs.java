@@ -3,18 +3,20 @@ package kvctl.node.resp.command;
 import java.util.ArrayList;
 import java.util.List;
 
-/** {@code LCS}: the longest sequence of bytes that two values have in the same order, with or without gaps. */
+/** Implements {@code LCS}, which finds the longest common subsequence of two values by dynamic programming. */
 final class Lcs {
-    /** The product of both lengths: the event loop fills a table of this size (HAZARDS A1). */
+    /**
+     * Limit on the product of the two value lengths, because the event loop fills a table of that size (HAZARDS A1).
+     */
     private static final int CELLS_MAX = 1 << 20;
 
     private final byte[] first;
     private final byte[] second;
 
-    /** The length of the sequence for each pair of prefixes. */
+    /** The length of the longest common subsequence for each pair of prefixes. */
     private final char[] lengths;
 
-    /** Bytes that follow each other in both values, by their first place in each. */
+    /** A contiguous run of bytes that is common to both values, with its start offset in each. */
     private record Run(int inFirst, int inSecond, int length) {
         Reply reply(boolean withLength) {
             return withLength
@@ -32,7 +34,7 @@ final class Lcs {
         if (cells > CELLS_MAX) {
             throw new RedisCommandException("ERR LCS takes values whose lengths multiply to " + CELLS_MAX + " at most");
         }
-        draft.spend(Long.BYTES * (int) cells); // A cell takes longer than a byte that is copied.
+        draft.spend(Long.BYTES * (int) cells); // Computing a table cell costs more than copying a byte.
         this.first = first;
         this.second = second;
         this.lengths = new char[(int) cells];
@@ -76,7 +78,7 @@ final class Lcs {
         return upTo(first.length - 1, second.length - 1);
     }
 
-    /** The runs of the sequence, from the last to the first. */
+    /** Returns the contiguous matches that make up the subsequence, from last to first. */
     private List<Run> runs() {
         List<Run> runs = new ArrayList<>();
         int i = first.length - 1;

@@ -13,18 +13,21 @@ import kvctl.protocol.Txn.Condition;
 import kvctl.protocol.Txn.Write;
 
 /**
- * Keys of one shard as some commands leave them, before anything is written. A draft is one attempt of a {@link OptimisticTxnRunner}: it
- * never waits. A command that needs a key which was not fetched ends the attempt with
- * {@link Stop}, and the next draft has that key.
+ * One attempt of an optimistic transaction on a single shard, run by {@link OptimisticTxnRunner}. It buffers the
+ * changes that commands make until they are committed, and it never blocks. A command that needs a key that has not
+ * been fetched aborts the attempt with {@link AttemptAbortedException}, and the next attempt has that key.
  *
- * <p>A draft may guess instead of reading: it assumes that a test holds and makes the test a condition of its transaction, and
- * it leaves one sum to the shard. So most commands take one entry of the log and no read.
+ * <p>An attempt may speculate instead of reading: it assumes that a condition holds and adds the condition to the
+ * transaction, and it delegates one increment to the shard. Most commands therefore need one log entry and no read.
  */
 public final class OptimisticTxn {
     static final String TOO_MANY =
             "ERR a transaction can have " + Limits.TXN_STEPS_MAX + " keys at most: nothing was written";
 
-    /** Bytes of all values that the commands of a draft make or return: the event loop copies them (HAZARDS A1). */
+    /**
+     * Limit on the total size of the values that the commands of one attempt create or return, because the event loop
+     * copies them (HAZARDS A1).
+     */
     private static final long WORK_MAX_BYTES = 16L * Limits.VALUE_MAX_BYTES;
 
     private final Map<Key, Found> fetched;
@@ -42,33 +45,39 @@ public final class OptimisticTxn {
 
     private final boolean mayGuess;
 
-    /** The place of the guess that the shard has found wrong, after those before it were right; negative: none. */
+    /**
+     * The index of the first assumption that the shard found to be false, or negative if there is none. All earlier
+     * assumptions held.
+     */
     private int wrongGuess = -1;
 
     private Sum sum;
 
     /**
-     * A key as it was read.
+     * The state of a key as read from its shard.
      *
-     * @param value null: there is no such key
-     * @param ttlMs 0: it has no end
+     * @param value the value, or null if the key does not exist
+     * @param ttlMs the remaining TTL, or 0 if the key does not expire
      */
     record Found(byte[] value, long version, long ttlMs) {}
 
-    /** All that the commands did to one key, which becomes one write. */
+    /** The combined effect of the attempt's commands on one key, which is written on commit. */
     private static final class Change {
         boolean hasValue;
 
-        /** Null with {@link #hasValue}: the key is deleted. */
+        /** The new value. If it is null while {@link #hasValue} is true, the key is deleted. */
         byte[] value;
 
         long ttlMs = Txn.KEEP_TTL;
 
-        /** The shard adds this to the value; null: nothing. */
+        /** The increment that the shard applies to the value, or null if there is none. */
         Long added;
     }
 
-    /** The reply to an increment that the shard carries out. It has its number once the transaction is committed. */
+    /**
+     * The reply to an increment that is delegated to the shard. Its value is filled in once the transaction has
+     * committed.
+     */
     private static final class Sum implements Reply {
         long number;
 
@@ -78,7 +87,10 @@ public final class OptimisticTxn {
         }
     }
 
-    /** The end of an attempt: the draft lacks a key, or is refused. It knows which, so catching this hides nothing. */
+    /**
+     * Aborts an attempt because a key has not been fetched or the transaction was rejected. The {@link OptimisticTxn}
+     * records the cause, so catching this exception loses no information.
+     */
     public static final class Stop extends RuntimeException {
         private static final long serialVersionUID = 1;
 
@@ -87,7 +99,11 @@ public final class OptimisticTxn {
         }
     }
 
-    /** @param dateMs the wall clock, by which dates become durations */
+    /**
+     * Creates an attempt that can read the keys fetched so far.
+     *
+     * @param wallClockMs the current Unix time, used to convert absolute expiry times to TTLs
+     */
     OptimisticTxn(Map<Key, Found> fetched, int shards, long dateMs, boolean mayGuess) {
         this.fetched = fetched;
         this.shards = shards;
@@ -95,15 +111,16 @@ public final class OptimisticTxn {
         this.mayGuess = mayGuess;
     }
 
-    /** True if a draft can run the command. */
+    /** Returns true if the command can run in an optimistic transaction. */
     public static boolean runs(RedisCommand verb) {
         return KeyCommands.has(verb);
     }
 
     /**
-     * Runs a command whose number of words is right. A wrong one gets an error and changes nothing.
+     * Executes a command whose argument count has been validated. An invalid command returns an error reply and changes
+     * nothing.
      *
-     * @throws Stop if the attempt is over
+     * @throws AttemptAbortedException if a key must be fetched first, or the transaction is rejected
      */
     public Reply answer(RedisCommand verb, byte[][] words) {
         try {
@@ -117,10 +134,10 @@ public final class OptimisticTxn {
     }
 
     /**
-     * Has these keys fetched together, where one attempt for each would take longer. Only those that a command then reads
-     * become conditions.
+     * Requests that these keys be fetched together, which is faster than one attempt per key. Only the keys that a
+     * command then reads become conditions of the transaction.
      *
-     * @throws Stop unless all are here
+     * @throws AttemptAbortedException unless all keys have already been fetched
      */
     void fetch(List<byte[]> keys) {
         boolean lacks = false;
@@ -136,7 +153,10 @@ public final class OptimisticTxn {
         }
     }
 
-    /** Sends a message with the writes. Its channel counts as a key of the shard. */
+    /**
+     * Adds a pub/sub message that is committed together with the writes. Its channel must be in the same shard as the
+     * keys.
+     */
     public void publish(byte[] channel, byte[] message) {
         name(channel);
         spend(message.length);
@@ -144,7 +164,10 @@ public final class OptimisticTxn {
         limit(messages.size());
     }
 
-    /** Ends the whole with this error, and nothing is written. The caller throws what it returns. */
+    /**
+     * Rejects the whole transaction with this error, so that nothing is written. The caller must throw the returned
+     * exception.
+     */
     public Stop refuse(String message) {
         refusal = refusal == null ? Reply.error(message) : refusal;
         return new Stop();
@@ -155,9 +178,10 @@ public final class OptimisticTxn {
     }
 
     /**
-     * True if the keys have these versions; 0: the key does not exist. It is asked before any command.
+     * Returns true if the keys have the given versions, where 0 means that the key does not exist. Must be called
+     * before any command runs.
      *
-     * @throws Stop if the attempt is over
+     * @throws AttemptAbortedException if a key must be fetched first, or the transaction is rejected
      */
     public boolean hasVersions(Map<Key, Long> versions) {
         if (!mayGuess) {
@@ -171,13 +195,13 @@ public final class OptimisticTxn {
         return dateMs;
     }
 
-    /** Null: there is no such key. */
+    /** Returns the key's value including this attempt's changes, or null if the key does not exist. */
     byte[] value(byte[] key) {
         Change change = changes.get(name(key));
         return change != null && change.hasValue ? change.value : found(key).value();
     }
 
-    /** 0: the key has no end, or does not exist. */
+    /** Returns the key's remaining TTL, or 0 if the key has no TTL or does not exist. */
     long ttlMs(byte[] key) {
         Change change = changes.get(name(key));
         return change != null && change.ttlMs != Txn.KEEP_TTL
@@ -185,7 +209,7 @@ public final class OptimisticTxn {
                 : found(key).ttlMs();
     }
 
-    /** Returns true if a command of this draft has set or removed the key's TTL. */
+    /** Returns true if a command in this attempt has set or removed the key's TTL. */
     boolean hasSetTtl(byte[] key) {
         Change change = changes.get(name(key));
         return change != null && change.ttlMs != Txn.KEEP_TTL;
@@ -196,7 +220,10 @@ public final class OptimisticTxn {
         return change == null ? found(key).value() != null : !change.hasValue || change.value != null;
     }
 
-    /** Tests a key for a command that writes if the test holds. */
+    /**
+     * Evaluates the condition of a conditional write. Where possible, it assumes that the condition holds and lets the
+     * shard check it on commit.
+     */
     boolean holds(Condition test) {
         byte[] key = test.key();
         int most = wrongGuess < 0 ? Limits.TXN_STEPS_MAX : wrongGuess + 1;
@@ -209,13 +236,14 @@ public final class OptimisticTxn {
         if (onlyAdded
                 && test.test() == Txn.Test.TTL_ABOVE
                 && test.number() == Condition.hasNoTtl(key).number()) {
+            // INCR followed by EXPIRE NX is a rate limiter, whose counter usually has a TTL already.
             guesses.add(
-                    Condition.hasTtl(key)); // INCR and EXPIRE NX are a rate limit, whose counter mostly has its end.
+                    Condition.hasTtl(key));
             return false;
         }
         return switch (test.test()) {
             case VERSION_IS -> test.number() == 0 ? !exists(key) : found(key).version() == test.number();
-            case VERSION_IS_NOT -> exists(key); // Commands ask this of version 0 only.
+            case VERSION_IS_NOT -> exists(key); // Commands use this test only with version 0.
             case VALUE_IS -> Arrays.equals(value(key), test.value());
             case VALUE_IS_NOT -> !Arrays.equals(value(key), test.value());
             case TTL_BELOW -> exists(key) && leftMs(key) < test.number();
@@ -232,10 +260,15 @@ public final class OptimisticTxn {
         return mayGuess && !fetched.containsKey(name) && !changes.containsKey(name);
     }
 
-    /** @param ttlMs 0: the key has no end; or {@link Txn#KEEP_TTL} */
+    /**
+     * Buffers a write of the key.
+     *
+     * @param ttlMs the new TTL, 0 for no expiry, or {@link Txn#KEEP_TTL}
+     */
     void put(byte[] key, byte[] value, long ttlMs) {
         if (ttlMs == Txn.KEEP_TTL && !mayLeaveToShard(key)) {
-            ttlMs(key); // A key that is known to have no end can be written by a cas, which older nodes know too.
+            // Read the TTL: a key that is known to have none can be written with a CAS, which older nodes also support.
+            ttlMs(key);
         }
         spend(value.length);
         Change change = setValue(key, value);
@@ -249,19 +282,26 @@ public final class OptimisticTxn {
     private Change setValue(byte[] key, byte[] value) {
         Change change = change(key);
         if (change.added != null) {
-            found(key); // The sum would be lost with the write that makes it.
+            found(key); // Force a read: this write would replace the increment, whose result is still needed.
         }
         change.hasValue = true;
         change.value = value;
         return change;
     }
 
-    /** @param ttlMs of a key that exists; 0 takes its end away */
+    /**
+     * Buffers a TTL change for a key that exists.
+     *
+     * @param ttlMs the new TTL, or 0 to remove the TTL
+     */
     void expire(byte[] key, long ttlMs) {
         change(key).ttlMs = ttlMs;
     }
 
-    /** Leaves an increment to the shard, whose answer tells one sum. Null: the caller has to read and add. */
+    /**
+     * Delegates an increment to the shard without reading the key. The shard's response carries only one sum, so this
+     * works once per transaction. Returns null if the caller must read the value and add to it instead.
+     */
     Reply addUnread(byte[] key, long by) {
         if (sum != null || !mayLeaveToShard(key)) {
             return null;
@@ -303,7 +343,9 @@ public final class OptimisticTxn {
         return new Key(key);
     }
 
-    /** Counts work, as the bytes that could be copied in its time. */
+    /**
+     * Charges work against the attempt's limit, measured as the number of bytes that could be copied in the same time.
+     */
     void spend(int bytes) {
         workBytes += bytes;
         if (workBytes > WORK_MAX_BYTES) {
@@ -318,7 +360,7 @@ public final class OptimisticTxn {
         }
     }
 
-    /** Null: the draft is not refused. */
+    /** Returns the error with which the transaction was rejected, or null if it was not rejected. */
     Reply refusal() {
         return refusal;
     }
@@ -327,13 +369,19 @@ public final class OptimisticTxn {
         return lacking;
     }
 
-    /** True if the replies need no transaction: nothing is written, and all that they say was seen at one moment. */
+    /**
+     * Returns true if the replies are valid without a commit, because nothing is written and everything they report was
+     * observed at a single point in time.
+     */
     boolean isSettled() {
         boolean oneMoment = wrongGuess >= 0 || guesses.isEmpty() && read.size() <= 1;
         return oneMoment && changes.isEmpty() && messages.isEmpty();
     }
 
-    /** A draft for the same commands, which knows that the guess at this place was the first wrong one. */
+    /**
+     * Returns a new attempt for the same commands that treats the assumption at {@code index} as false and all earlier
+     * ones as true.
+     */
     OptimisticTxn corrected(int place) {
         OptimisticTxn next = new OptimisticTxn(fetched, shards, dateMs, true);
         next.wrongGuess = place;
@@ -344,7 +392,10 @@ public final class OptimisticTxn {
         return wrongGuess >= 0;
     }
 
-    /** The guesses and the versions that were read as conditions, then the writes. */
+    /**
+     * Builds the transaction to commit. Its conditions are the assumptions, followed by the versions of the keys that
+     * were read.
+     */
     Txn txn() {
         List<Condition> conditions = new ArrayList<>(guesses);
         read.forEach(name ->

@@ -21,21 +21,24 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
 
 /**
- * Carries out one command or transaction atomically: runs it on a {@link OptimisticTxn}, fetches the keys that the draft lacks,
- * and commits the draft as one {@link Txn}. It starts over if another client was quicker, so the work must have no effect but on
- * its draft. Event loop only.
+ * Executes one command or {@code MULTI} block atomically with optimistic concurrency control. It runs the commands on
+ * an {@link OptimisticTxn}, fetches any keys that they need, and commits the result as one {@link Txn}. It retries if
+ * another client changed a key in the meantime, so the commands must have no side effects outside the
+ * {@link OptimisticTxn}. Used only on the event loop.
  */
 public final class OptimisticTxnRunner {
-    /** Keys that one command asks for together: other users of the node's client have their turn in between (HAZARDS A1). */
+    /**
+     * The number of keys that one command requests concurrently. Other users of the node's embedded client are served
+     * between batches (HAZARDS A1).
+     */
     public static final int AT_A_TIME = 64;
 
-    /** Bytes of the values that one command may read: as many as a command may have. */
+    /** Limit on the total size of the values that one command may read. It equals the maximum size of a command. */
     public static final int VALUES_MAX_BYTES = 2 * Limits.VALUE_MAX_BYTES;
 
-    /** Another client may be quicker so often. */
     private static final int TRIES = 100;
 
-    /** A transaction may be so much larger than its command without taking room. */
+    /** The number of bytes by which a transaction may exceed the size of its command without reserving memory. */
     private static final int SMALL_BYTES = 16 << 10;
 
     private final Gateway node;
@@ -52,9 +55,11 @@ public final class OptimisticTxnRunner {
     private int keptBytes;
 
     /**
-     * @param client gives up when the command has to be answered
-     * @param sinceMs when the command came
-     * @param givenBytes of the command's words, which have their room already
+     * Creates a runner for one command or {@code MULTI} block.
+     *
+     * @param client a client that stops retrying at the command's deadline
+     * @param startMs when the command's time limit started
+     * @param requestBytes the size of the command's arguments, for which memory is already reserved
      */
     public OptimisticTxnRunner(Gateway node, KeyLockQueue turns, KvClient client, long sinceMs, long givenBytes) {
         this.node = node;
@@ -64,7 +69,7 @@ public final class OptimisticTxnRunner {
         this.givenBytes = givenBytes;
     }
 
-    /** The reply to a command that only reads one key, which was found like this. */
+    /** Computes the reply to a single-key read command from the result of reading that key. */
     public static Reply read(RedisCommand verb, byte[][] words, Result result) {
         Map<Key, OptimisticTxn.Found> one = Map.of(new Key(words[1]), found(result));
         return new OptimisticTxn(one, 1, System.currentTimeMillis(), false).answer(verb, words);
@@ -74,7 +79,10 @@ public final class OptimisticTxnRunner {
         return new OptimisticTxn.Found(result.value(), result.version(), result.ttlMs());
     }
 
-    /** The reply of the attempt that counted. The future may fail with a {@link KvException}. */
+    /**
+     * Runs the commands, retrying as needed, and returns the reply of the final attempt. The future may fail with a
+     * {@link KvException}.
+     */
     public CompletableFuture<Reply> run(Function<OptimisticTxn, Reply> commands) {
         work = commands;
         return attempt().whenComplete((reply, failure) -> forget());
@@ -127,13 +135,14 @@ public final class OptimisticTxnRunner {
                         return completedFuture(Reply.TOO_MUCH);
                     }
                     if (fetched.size() > 1 && !node.mayHold(keptBytes)) {
-                        return completedFuture(Reply.FULL); // Others may wait for the same room with half of theirs.
+                        // Fail instead of waiting, because other half-finished commands may need the same memory.
+                        return completedFuture(Reply.FULL);
                     }
                     return to < names.size() ? fetch(names, to) : attempt();
                 });
     }
 
-    /** A fetched value counts as an answer that waits to be read (HAZARDS A1). */
+    /** Stores a fetched value and charges it to the memory budget for unread responses (HAZARDS A1). */
     private void keep(Key name, Result result) {
         if (keptBytes <= VALUES_MAX_BYTES) {
             fetched.put(name, found(result));
@@ -150,7 +159,8 @@ public final class OptimisticTxnRunner {
 
     private CompletableFuture<Reply> commit(OptimisticTxn draft, Reply reply) {
         Txn txn = draft.txn();
-        // The few bytes of a command may make a value of 4 MiB, which needs room as if it had come (HAZARDS A1).
+        // A short command can produce a 4 MiB value, which must reserve memory as if the client had sent it (HAZARDS
+        // A1).
         long grown = txn.bytes() - givenBytes;
         long room = grown > SMALL_BYTES ? grown : 0;
         if (txn.problem() != null) {
@@ -174,7 +184,10 @@ public final class OptimisticTxnRunner {
                 .thenCompose(next -> next);
     }
 
-    /** Sends a transaction as a put, cas or delete if it is one: a cluster with an older node takes only those. */
+    /**
+     * Sends the transaction as a plain put, CAS or delete where that is equivalent, because a cluster that has a node
+     * of an older release accepts only those.
+     */
     private CompletableFuture<Result> send(Txn txn) {
         if (txn.writes().size() != 1 || txn.conditions().size() > 1) {
             return client.txnAsync(txn, null);
@@ -194,7 +207,11 @@ public final class OptimisticTxnRunner {
                 : client.txnAsync(txn, null);
     }
 
-    /** A draft that reads finds out which command can't add, and may do without a transaction where those are refused. */
+    /**
+     * Retries without speculation if the shard rejected an increment or the cluster rejected the transaction, and
+     * propagates other failures. An attempt that reads its keys can identify the failing increment, and may reduce to a
+     * plain CAS on a cluster that does not accept transactions.
+     */
     private CompletableFuture<Reply> failed(KvException failure) {
         String why = failure.getMessage();
         boolean ofSum = failure.code() == KvException.Code.BAD_REQUEST

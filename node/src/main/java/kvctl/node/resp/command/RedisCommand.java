@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/** The commands, as {@code COMMAND} tells them. */
+/** The supported Redis commands, with the metadata that {@code COMMAND} reports for each. */
 public enum RedisCommand {
     GET(2, 1, 1, Kind.READ, "string", "Returns the value of a key."),
     SET(-3, 1, 1, Kind.WRITE, "string", "Sets the value of a key; NX, XX, IFEQ, IFNE, GET, EX, PX, KEEPTTL."),
@@ -105,15 +105,18 @@ public enum RedisCommand {
     COMMAND(-1, 0, 0, Kind.TALK, "server", "Lists the commands; COUNT, DOCS, INFO, LIST."),
     CONFIG(-2, 0, 0, Kind.TALK, "server", "GET returns a few settings that tools ask for.");
 
-    /** What a command needs of those before it in its connection, and of who asks. */
+    /**
+     * Classifies a command by its access to keys. This determines how it is ordered after earlier commands of its
+     * connection, and whether it needs authentication.
+     */
     public enum Kind {
-        /** Reads keys. */
+        /** A command that reads keys. */
         READ,
-        /** Changes keys. */
+        /** A command that modifies keys, or a pub/sub command. */
         WRITE,
-        /** Has nothing to do with keys. */
+        /** A command that does not access keys. */
         TALK,
-        /** The same, and open to who has not shown a token yet. */
+        /** A command that does not access keys and is allowed before authentication. */
         FIRST
     }
 
@@ -125,13 +128,13 @@ public enum RedisCommand {
         }
     }
 
-    /** Number of words with the command itself; negative: at least so many. */
+    /** The number of arguments including the command name. A negative arity {@code -n} means at least {@code n}. */
     public final int arity;
 
-    /** 0: the command has no keys. */
+    /** The argument index of the first key, or 0 if the command has no keys. */
     public final int firstKey;
 
-    /** Counted from the end if negative. */
+    /** The argument index of the last key. A negative index counts from the end. */
     public final int lastKey;
 
     public final int keyStep;
@@ -149,7 +152,7 @@ public enum RedisCommand {
         this.summary = summary;
     }
 
-    /** In any case; null: there is none. */
+    /** Returns the command with this name, ignoring case, or null if there is none. */
     public static RedisCommand of(byte[] word) {
         return word.length > 16 ? null : BY_NAME.get(upper(word));
     }
@@ -167,7 +170,7 @@ public enum RedisCommand {
         return arity < 0 ? words >= -arity && isPaired : words == arity;
     }
 
-    /** The keys among the words. */
+    /** Returns the arguments that are keys. */
     public List<byte[]> keys(byte[][] words) {
         if (firstKey == 0) {
             return List.of();

@@ -1,12 +1,19 @@
 package kvctl.node.resp.command;
 
-/** The error of one command, thrown before it changes anything. The other commands of its draft go on, as in Redis. */
+/**
+ * An error in a single command, thrown before the command changes anything. As in Redis, the other commands of the same
+ * transaction still run.
+ */
 final class RedisCommandException extends RuntimeException {
     static final String SYNTAX = "ERR syntax error";
 
     private static final long serialVersionUID = 1;
 
-    /** @param message as for {@link Reply#error} */
+    /**
+     * Creates an exception whose message becomes the command's error reply.
+     *
+     * @param message the error text, in the format that {@link Reply#error} expects
+     */
     RedisCommandException(String message) {
         super(message, null, false, false);
     }

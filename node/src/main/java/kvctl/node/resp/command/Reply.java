@@ -5,12 +5,15 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.util.List;
 import kvctl.client.KvException;
 
-/** The answer to a command, written when its turn has come. */
+/**
+ * The reply to a Redis command. It is encoded only when it is written to the connection, after the replies to earlier
+ * commands.
+ */
 public interface Reply {
     Reply OK = simple("OK");
     Reply NIL = new Nil();
 
-    /** The refusal of a reply that does not fit into the memory budget. */
+    /** The error for a command whose reply does not fit in the memory budget. */
     Reply FULL = error("TRYAGAIN too many answers are waiting to be read");
 
     Reply TOO_MUCH = error("ERR the values in one answer can have 8 MiB at most: ask for fewer keys at a time");
@@ -18,7 +21,9 @@ public interface Reply {
 
     void to(RespWriter out);
 
-    /** About how many bytes it keeps in memory until then, if they are many. */
+    /**
+     * Returns the approximate number of bytes that this reply retains until it is written, or 0 if that is negligible.
+     */
     default int bytes() {
         return 0;
     }
@@ -27,7 +32,7 @@ public interface Reply {
         return new Whole(number);
     }
 
-    /** 1 or 0. */
+    /** Returns the integer reply 1 for true or 0 for false. */
     static Reply flag(boolean isTrue) {
         return number(isTrue ? 1 : 0);
     }
@@ -40,12 +45,12 @@ public interface Reply {
         return bulk(text.getBytes(UTF_8));
     }
 
-    /** @param value null: nil */
+    /** Returns a bulk string reply, or the nil reply if {@code value} is null. */
     static Reply bulk(byte[] value) {
         return value == null ? NIL : new Bulk(value);
     }
 
-    /** No value. */
+    /** The RESP nil reply, which stands for a missing value. */
     record Nil() implements Reply {
         @Override
         public void to(RespWriter out) {
@@ -53,7 +58,7 @@ public interface Reply {
         }
     }
 
-    /** An integer. */
+    /** A RESP integer reply. */
     record Whole(long number) implements Reply {
         @Override
         public void to(RespWriter out) {
@@ -61,7 +66,7 @@ public interface Reply {
         }
     }
 
-    /** A status, such as OK. */
+    /** A RESP simple string reply, used for a status such as OK. */
     record Simple(String text) implements Reply {
         @Override
         public void to(RespWriter out) {
@@ -69,7 +74,7 @@ public interface Reply {
         }
     }
 
-    /** Bytes. */
+    /** A RESP bulk string reply, which holds arbitrary bytes. */
     record Bulk(byte[] value) implements Reply {
         @Override
         public void to(RespWriter out) {
@@ -82,7 +87,7 @@ public interface Reply {
         }
     }
 
-    /** Replies in an array. */
+    /** A RESP array of replies. */
     record All(List<? extends Reply> items) implements Reply {
         @Override
         public void to(RespWriter out) {
@@ -97,7 +102,7 @@ public interface Reply {
         }
     }
 
-    /** The command was not done, or maybe not. */
+    /** A RESP error reply: the command failed, or its outcome is unknown. */
     record Failure(String message) implements Reply {
         @Override
         public void to(RespWriter out) {
@@ -105,7 +110,11 @@ public interface Reply {
         }
     }
 
-    /** @param message begins with a word in capitals that clients know, such as ERR */
+    /**
+     * Returns an error reply.
+     *
+     * @param message the error text, starting with an upper-case error code that clients know, such as ERR
+     */
     static Reply error(String message) {
         return new Failure(message);
     }
@@ -115,8 +124,9 @@ public interface Reply {
     }
 
     /**
-     * Tells "it did not happen, try again" ({@code TRYAGAIN}, {@code CLUSTERDOWN}) from "nobody knows" ({@code UNKNOWN}),
-     * which no client repeats by itself.
+     * Converts a client exception to an error reply. The error code distinguishes failures that had no effect and can
+     * be retried ({@code TRYAGAIN}, {@code CLUSTERDOWN}) from an unknown outcome ({@code UNKNOWN}), which no client
+     * retries automatically.
      */
     static Reply of(KvException failure) {
         String kind = switch (failure.code()) {

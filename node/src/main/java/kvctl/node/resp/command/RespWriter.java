@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.netty.buffer.ByteBuf;
 
-/** Writes answers in version 2 or 3 of the protocol. */
+/** Encodes replies into a buffer in RESP2 or RESP3. */
 public final class RespWriter {
     private static final byte[] END = {'\r', '\n'};
 
@@ -64,17 +64,23 @@ public final class RespWriter {
         }
     }
 
-    /** So many items follow. */
+    /** Writes the header of an array. The caller then writes {@code size} elements. */
     public void array(int size) {
         head('*', size);
     }
 
-    /** Begins a message of so many items that no command waits for. */
+    /**
+     * Writes the header of a push message with {@code size} elements, which is not the reply to any command. In RESP2
+     * it is encoded as an array.
+     */
     public void push(int size) {
         head(three ? '>' : '*', size);
     }
 
-    /** So many pairs follow. */
+    /**
+     * Writes the header of a map. The caller then writes {@code size} key-value pairs. In RESP2 it is encoded as a flat
+     * array.
+     */
     public void map(int size) {
         head(three ? '%' : '*', three ? size : 2L * size);
     }

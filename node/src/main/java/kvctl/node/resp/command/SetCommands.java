@@ -3,11 +3,14 @@ package kvctl.node.resp.command;
 import kvctl.protocol.Txn;
 import kvctl.protocol.Txn.Condition;
 
-/** {@code SET} and its relatives: the commands that replace a whole value, and with it the key's end. */
+/** Implements {@code SET} and the related commands that replace a key's whole value together with its TTL. */
 final class SetCommands {
     private SetCommands() {}
 
-    /** The options of a {@code SET}: one condition and one end at most, though each may be repeated. */
+    /**
+     * The parsed options of a {@code SET}. At most one kind of condition and one kind of expiry is allowed, although
+     * each may be repeated.
+     */
     private static final class Options {
         String testName;
         Condition test;

@@ -4,12 +4,18 @@ import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.util.Arrays;
 
-/** What commands read and write of a value: bytes, bits, and the number that it may be. A key that is not there has an empty one. */
+/**
+ * Operations on Redis string values, viewed as bytes, bits or decimal numbers. The value of a missing key (null) is
+ * treated as empty.
+ */
 final class StringOps {
-    /** As many as Redis tells. */
+    /** The number of decimal places in a formatted number, as in Redis. */
     private static final int DECIMALS = 17;
 
-    /** Digits before and behind the point, together: a few letters can mean a number of a million digits. */
+    /**
+     * Limit on the length and scale of a decimal number, because a short text with an exponent can denote a number with
+     * a million digits.
+     */
     private static final int DIGITS_MAX = 400;
 
     private static final byte[] EMPTY = {};
@@ -20,7 +26,10 @@ final class StringOps {
         return value == null ? EMPTY : value;
     }
 
-    /** From one place to another; negative ones count from the end, and what is before the beginning means the first byte. */
+    /**
+     * Returns the bytes from offset {@code first} to {@code last}, inclusive. Negative offsets count from the end, and
+     * an offset before the start is clamped to the first byte.
+     */
     static byte[] range(byte[] value, long first, long last) {
         int length = bytes(value).length;
         long from = Math.max(0, first < 0 ? length + first : first);
@@ -28,14 +37,22 @@ final class StringOps {
         return from > to || first < 0 && last < first ? EMPTY : Arrays.copyOfRange(value, (int) from, (int) to + 1);
     }
 
-    /** @param at may be behind the end: zeros are put in between */
+    /**
+     * Returns a copy of the value with {@code part} written at {@code offset}.
+     *
+     * @param offset may be past the end of the value, in which case the gap is filled with zeros
+     */
     static byte[] overwritten(byte[] value, int at, byte[] part) {
         byte[] after = Arrays.copyOf(bytes(value), Math.max(bytes(value).length, at + part.length));
         System.arraycopy(part, 0, after, at, part.length);
         return after;
     }
 
-    /** @param at counts from the highest bit of the first byte */
+    /**
+     * Returns one bit of the value, or 0 if the offset is past its end.
+     *
+     * @param offset the bit offset, counted from the most significant bit of the first byte
+     */
     static int bit(byte[] value, long at) {
         long index = at >> 3;
         return index < bytes(value).length ? value[(int) index] >> (7 - (at & 7)) & 1 : 0;
@@ -49,7 +66,7 @@ final class StringOps {
         return after;
     }
 
-    /** Null if it is no number, or one of too many digits. */
+    /** Parses a decimal number. Returns null if the text is not a number or has too many digits. */
     static BigDecimal decimal(String text) {
         if (text.length() > DIGITS_MAX) {
             return null;
