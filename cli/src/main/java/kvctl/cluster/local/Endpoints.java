@@ -5,20 +5,20 @@ import java.util.List;
 import java.util.Properties;
 
 /**
- * What a client must know of a cluster to talk to it. Kept in a tiny properties file, so that a one-shot command needs
- * no YAML.
+ * The connection details that a client needs to reach a cluster. They are stored in a small properties file, so that a
+ * one-shot command does not have to parse YAML.
  *
- * @param clusterId of the cluster
- * @param shards number of shards
- * @param startedMs when it was last started, ms since 1970
- * @param tokens folder of its tokens; empty: the one in the cluster's own directory
- * @param tls folder of its certificates; empty: connections are not encrypted
- * @param nodes in topology order
+ * @param clusterId the id of the cluster
+ * @param shards the number of shards
+ * @param startedMs the time when the cluster was last started, in milliseconds since the epoch
+ * @param tokens the directory of the access tokens, or empty for the default one in the cluster's directory
+ * @param tls the directory of the TLS certificates, or empty if connections are not encrypted
+ * @param nodes the nodes, in topology order
  */
 public record Endpoints(String clusterId, int shards, long startedMs, String tokens, String tls, List<Node> nodes) {
-    /** Where one node listens. */
+    /** The id, name and listening address of one node. */
     public record Node(int id, String name, String host, int port) {
-        /** As it is written for people: host:port. */
+        /** Returns the address as {@code host:port}, with an IPv6 host in brackets. */
         public String address() {
             return (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + port;
         }
@@ -28,7 +28,10 @@ public record Endpoints(String clusterId, int shards, long startedMs, String tok
         nodes = List.copyOf(nodes);
     }
 
-    /** An address as it is typed, without what a browser has around it: {@code http://127.0.0.1:7101/}. */
+    /**
+     * Normalizes an address entered by a user by removing the scheme and path of a URL such as
+     * {@code http://127.0.0.1:7101/}.
+     */
     public static String address(String typed) {
         String plain = typed.strip();
         int scheme = plain.indexOf("://");
@@ -37,7 +40,7 @@ public record Endpoints(String clusterId, int shards, long startedMs, String tok
         return path < 0 ? plain : plain.substring(0, path);
     }
 
-    /** The node of that name, or null. */
+    /** Returns the node with the given name, or null if there is none. */
     public Node node(String name) {
         for (Node node : nodes) {
             if (node.name().equals(name)) {
@@ -66,7 +69,11 @@ public record Endpoints(String clusterId, int shards, long startedMs, String tok
         return properties;
     }
 
-    /** @throws RuntimeException if a field is missing or no number */
+    /**
+     * Parses the endpoints from the properties of an endpoints file.
+     *
+     * @throws RuntimeException if a field is missing or a numeric field is malformed
+     */
     static Endpoints of(Properties properties) {
         int count = Integer.parseInt(properties.getProperty("nodes"));
         List<Node> nodes = new ArrayList<>(count);

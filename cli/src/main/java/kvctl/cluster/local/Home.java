@@ -8,13 +8,16 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
 
-/** Where kvctl keeps state on this machine. */
+/** Locates and creates the directory in which kvctl stores its state on this machine. */
 public final class Home {
     private static final String ROOT = "root";
 
     private Home() {}
 
-    /** {@code $KVCTL_HOME}, else {@code $XDG_STATE_HOME/kvctl}, else {@code ~/.local/state/kvctl}. It may not exist. */
+    /**
+     * Returns kvctl's state directory: {@code $KVCTL_HOME} if set, otherwise {@code $XDG_STATE_HOME/kvctl}, otherwise
+     * {@code ~/.local/state/kvctl}. The directory may not exist.
+     */
     public static Path of(Map<String, String> env) {
         String home = env.getOrDefault("KVCTL_HOME", "");
         if (!home.isEmpty()) {
@@ -27,8 +30,9 @@ public final class Home {
     }
 
     /**
-     * The user's home, where the user's shell has it; what Java says is from the list of users. Who is not in that has
-     * the root folder, as containers say: a place that is the same from every folder.
+     * Returns the user's home directory. {@code $HOME}, which the shell uses, takes precedence over Java's
+     * {@code user.home}, which comes from the system's user database. A user without an entry there gets the root
+     * directory, as is conventional in containers, so that the result does not depend on the working directory.
      */
     public static Path user(Map<String, String> env) {
         String home = env.getOrDefault("HOME", "");
@@ -37,7 +41,10 @@ public final class Home {
                 .toAbsolutePath();
     }
 
-    /** A hint for a file that can't be used; null if it is none of {@code home}, or nothing helps. */
+    /**
+     * Returns a hint on how to fix a file system error in the state directory {@code home}, or null if the error is
+     * unrelated to that directory or there is no useful hint.
+     */
     public static String hint(Path home, IOException error) {
         if (!(error instanceof FileSystemException system) || system.getFile() == null) {
             return null;
@@ -50,7 +57,10 @@ public final class Home {
         return back == null ? "KVCTL_HOME=FOLDER keeps clusters and history elsewhere" : back;
     }
 
-    /** One {@code sudo} too many leaves something of root's in a user's folder; null if there is nothing like that. */
+    /**
+     * Returns a hint with a {@code chown} command if the denied path passes through a root-owned entry inside another
+     * user's directory, as left by running kvctl with {@code sudo}. Returns null otherwise.
+     */
     private static String giveBack(Path home, Path denied) {
         String user = ROOT;
         Path folder = denied.getRoot();
@@ -71,7 +81,7 @@ public final class Home {
         return null;
     }
 
-    /** Creates the directory and its parents where they are missing; only the user may look into it (0700). */
+    /** Creates the directory and any missing parents with access for the current user only (mode 0700). */
     public static void createPrivate(Path dir) throws IOException {
         if (Files.isDirectory(dir)) {
             return;

@@ -10,13 +10,13 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.ShardMap;
 
 /**
- * The topology of a new cluster with the nodes that another one has come to have: all of them begin it, and their ids
- * count from 1. Where nodes neither came nor went it is the topology that there was.
+ * Derives the topology for a new cluster from an existing cluster's current nodes. All of these nodes become founding
+ * members, and their ids are renumbered from 1. If no node was ever added or removed, the topology is unchanged.
  */
 public final class InitialTopology {
     private final List<Topology.Node> nodes = new ArrayList<>();
 
-    /** Ids of the nodes by those that they had. */
+    /** Maps the old node ids to the new ones. */
     private final Map<Integer, Integer> ids = new HashMap<>();
 
     private InitialTopology(List<Topology.Node> present) {
@@ -26,12 +26,15 @@ public final class InitialTopology {
         }
     }
 
-    /** With the groups of the topology. Nodes that are gone are replaced by those that have the fewest replicas. */
+    /**
+     * Returns an initial topology with the groups of the given topology. Removed members are replaced by the nodes that
+     * have the fewest replicas.
+     */
     public static Topology of(Topology before) {
         return new InitialTopology(before.present()).topology(before, before.controller(), before.groups());
     }
 
-    /** With the groups and members that the cluster has now. */
+    /** Returns an initial topology with the nodes, groups and group members of the cluster's current shard map. */
     public static Topology of(Topology before, ShardMap now) {
         List<Topology.Node> present = now.nodes().stream()
                 .sorted(Comparator.comparingInt(ShardMap.Node::nodeId))
@@ -69,7 +72,12 @@ public final class InitialTopology {
         return members.stream().filter(ids::containsKey).map(ids::get).toList();
     }
 
-    /** @param replicas of each node, by its id */
+    /**
+     * Returns a group's members with their new ids, replacing removed members with the nodes that have the fewest
+     * replicas.
+     *
+     * @param replicaCounts the number of replicas on each node, indexed by new node id; updated for each replacement
+     */
     private List<Integer> filled(List<Integer> members, int[] replicas) {
         List<Integer> at = new ArrayList<>(staying(members));
         if (at.size() == members.size()) {

@@ -6,21 +6,25 @@ import java.util.Optional;
 import java.util.Properties;
 
 /**
- * How a cluster was brought up, so that a node started later by another command starts in the same way.
+ * The options with which a cluster was launched. They are stored so that a later command can start a node in the same
+ * way.
  *
- * @param launcher the process that the nodes must not outlive; empty if they run on their own
- * @param jvmArgs extra arguments for each node's Java machine
- * @param insecure nodes may listen where other machines reach them, also without TLS and tokens
+ * @param launcher the process that the nodes must not outlive, or empty if the nodes are detached
+ * @param jvmArgs extra arguments for each node's JVM
+ * @param insecure whether nodes may listen on addresses that other machines can reach even without TLS and tokens
  */
 public record Launch(Optional<ProcessRef> launcher, List<String> jvmArgs, boolean insecure) {
-    /** On its own, as usual. */
+    /** The default launch options: detached, with no extra JVM arguments and without {@code insecure}. */
     public static final Launch PLAIN = new Launch(Optional.empty(), List.of(), false);
 
     public Launch {
         jvmArgs = List.copyOf(jvmArgs);
     }
 
-    /** Without a launcher that is gone: a node that waited for it would stop at once. */
+    /**
+     * Returns a copy of these options without the launcher if that process has exited, because a node tied to it would
+     * stop immediately.
+     */
     public Launch now() {
         return new Launch(launcher.filter(ref -> ref.life() != ProcessRef.Life.GONE), jvmArgs, insecure);
     }
@@ -35,7 +39,11 @@ public record Launch(Optional<ProcessRef> launcher, List<String> jvmArgs, boolea
         return properties;
     }
 
-    /** @throws RuntimeException if a field is missing or no number */
+    /**
+     * Parses launch options from the properties of a launch file or checkpoint manifest.
+     *
+     * @throws RuntimeException if a field is missing or a numeric field is malformed
+     */
     static Launch of(Properties properties) {
         int count = Integer.parseInt(properties.getProperty("jvm_args"));
         List<String> jvmArgs = new ArrayList<>(count);

@@ -14,14 +14,14 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * What a checkpoint remembers that is in no file of a node.
+ * The metadata of a checkpoint: the cluster state that is not stored in any node's files.
  *
- * @param savedMs when, ms since 1970
- * @param bytes what the checkpoint takes on the disk
- * @param launch how the nodes were started, without the process that they were tied to
- * @param states what each node was doing, by name
- * @param leaders the node that led a group, with a majority behind it, by the group's name
- * @param faults as nodes are told of them, the oldest first, each with the time that it had left
+ * @param savedMs the time when the checkpoint was saved, in milliseconds since the epoch
+ * @param bytes the size of the checkpoint on disk
+ * @param launch the options with which the nodes were started, without the launcher process
+ * @param states the process state of each node, by node name
+ * @param leaders the leader of each group that had a leader followed by a majority, by group name
+ * @param faults the active faults as injection requests, oldest first, each with its remaining duration
  */
 public record Manifest(
         long savedMs,
@@ -30,10 +30,13 @@ public record Manifest(
         Map<String, State> states,
         Map<String, String> leaders,
         List<Request.InjectFault> faults) {
-    /** A checkpoint with a higher number is of a later release. The nodes' files have numbers of their own. */
+    /**
+     * The version of the checkpoint format. A checkpoint with a higher version was saved by a newer release. The nodes'
+     * files are versioned separately.
+     */
     static final int FORMAT = 1;
 
-    /** The nodes that were doing that. */
+    /** Returns the names of the nodes that were in the given state when the checkpoint was saved. */
     public List<String> nodes(State state) {
         return states.keySet().stream()
                 .filter(node -> states.get(node) == state)
@@ -67,8 +70,10 @@ public record Manifest(
     }
 
     /**
-     * @throws UserException if a later release saved it
-     * @throws RuntimeException if a field is missing or makes no sense
+     * Parses a checkpoint manifest from the properties of its file.
+     *
+     * @throws UserException if a newer release saved the checkpoint
+     * @throws RuntimeException if a field is missing or malformed
      */
     static Manifest of(Properties properties) {
         int format = Integer.parseInt(properties.getProperty("format"));

@@ -8,17 +8,21 @@ import java.util.Arrays;
 import java.util.zip.CRC32C;
 
 /**
- * A small file and a copy beside it, for when one of them is damaged or lost. The file is written first and deleted last, so its
- * copy is never newer.
+ * Stores a small file together with a backup copy in the same directory, so that either can be corrupted or lost. The
+ * primary file is written first and deleted last, so the copy is never newer than the primary.
  */
 final class MirroredFile {
     private static final int SUM_BYTES = 4;
 
     private MirroredFile() {}
 
-    /** Makes sense of a file's content. */
+    /** Parses the content of a file. */
     interface Reader<T> {
-        /** @throws RuntimeException if it is damaged */
+        /**
+         * Parses the content.
+         *
+         * @throws RuntimeException if the content is corrupt
+         */
         T read(byte[] content) throws IOException;
     }
 
@@ -26,7 +30,7 @@ final class MirroredFile {
         return file.resolveSibling("." + file.getFileName() + ".copy");
     }
 
-    /** Replaces both. */
+    /** Replaces the file and then its backup copy, each atomically. */
     static void write(Path file, byte[] content) throws IOException {
         ClusterDir.writeAtomically(file, content);
         ClusterDir.writeAtomically(copy(file), content);
@@ -41,7 +45,7 @@ final class MirroredFile {
         return Files.isRegularFile(file) || Files.isRegularFile(copy(file));
     }
 
-    /** What the file says; if that makes no sense, what its copy says, which then takes its place. */
+    /** Reads and parses the file. If that fails, parses the backup copy instead and restores the file from it. */
     static <T> T read(Path file, Reader<T> reader) throws IOException {
         try {
             return reader.read(Files.readAllBytes(file));
@@ -57,7 +61,11 @@ final class MirroredFile {
         }
     }
 
-    /** Puts the copy in the place of the file. @return false if there is none, or it says the same */
+    /**
+     * Replaces the file with its backup copy.
+     *
+     * @return false if there is no copy or it is identical to the file
+     */
     static boolean restore(Path file) throws IOException {
         byte[] kept = content(copy(file));
         if (kept.length == 0 || Arrays.equals(kept, content(file))) {
@@ -68,8 +76,9 @@ final class MirroredFile {
     }
 
     /**
-     * For content that makes as much sense when it is damaged; so its copy begins with a checksum. A file that was cut short, or
-     * has one other byte than its copy, is restored; any other was replaced on purpose, and is copied.
+     * Repairs a file whose corruption cannot be detected by parsing it, such as a token. The backup copy of such a file
+     * starts with a checksum. If the file is truncated or differs from the copy in a single byte, it is restored. Any
+     * other difference is treated as a deliberate edit, and the copy is updated instead.
      */
     static void mend(Path file) throws IOException {
         byte[] found = content(file);
@@ -86,7 +95,8 @@ final class MirroredFile {
             }
             return;
         }
-        boolean isCut = same == found.length && (same == 0 || found[same - 1] != '\n'); // Not if whole lines went.
+        // Removing whole lines counts as an edit.
+        boolean isCut = same == found.length && (same == 0 || found[same - 1] != '\n');
         boolean isFlipped = found.length == kept.length
                 && Arrays.equals(found, same + 1, found.length, kept, same + 1, kept.length);
         if (isCut || isFlipped) {

@@ -5,48 +5,50 @@ import java.util.List;
 import java.util.Properties;
 
 /**
- * The last thing that was done to a node, as its run file records it.
+ * The record in a node's run file: the node's most recent process and the state changes that commands requested for it.
  *
- * @param process the node's last process
- * @param state what the last command wanted: running, paused, stopped or killed
- * @param sinceMs when, ms since 1970
- * @param before what other commands wanted before that, the latest at the end
+ * @param process the node's most recent process
+ * @param state the state that the last command requested: running, paused, stopped or killed
+ * @param sinceMs the time of that request, in milliseconds since the epoch
+ * @param before the earlier state changes, oldest first
  */
 public record NodeRun(ProcessRef process, State state, long sinceMs, List<Change> before) {
     private static final int BEFORE_MOST = 20;
 
-    /** What a command wanted, and when. */
+    /** A state change that a command requested, with its time in milliseconds since the epoch. */
     public record Change(State state, long atMs) {}
 
     public NodeRun(ProcessRef process, State state, long sinceMs) {
         this(process, state, sinceMs, List.of());
     }
 
-    /** What a node is doing, as it is shown to people. */
+    /** The state of a node's process, as shown to users. */
     public enum State {
         RUNNING,
         PAUSED,
-        /** Ended in order, by a command. */
+        /** A command shut the node down gracefully. */
         STOPPED,
-        /** Ended by SIGKILL, by a command. */
+        /** A command killed the node with SIGKILL. */
         KILLED,
-        /** Ended although no command asked for it. */
+        /** The node's process exited although no command requested it. */
         DIED,
-        /** Never started. */
+        /** The node has never been started. */
         NEW;
 
-        /** In lower case, as it is shown and stored. */
+        /** Returns the name of the state in lower case, as it is displayed and stored. */
         public String text() {
             return name().toLowerCase(java.util.Locale.ROOT);
         }
 
-        /** A process exists. */
+        /** Returns true if the node has a process in this state, that is, if it is running or paused. */
         public boolean alive() {
             return this == RUNNING || this == PAUSED;
         }
     }
 
-    /** The state now: what was recorded, corrected by what the process does. */
+    /**
+     * Returns the node's current state, which is the recorded state reconciled with the actual state of the process.
+     */
     public State now() {
         return switch (process.life()) {
             case RUNNING -> State.RUNNING;
@@ -59,13 +61,16 @@ public record NodeRun(ProcessRef process, State state, long sinceMs, List<Change
         return with(process, newState, nowMs);
     }
 
-    /** As above, in another process. */
+    /**
+     * Returns a copy with a new process and state. The previous state is appended to the history, whose length is
+     * limited.
+     */
     public NodeRun with(ProcessRef newProcess, State newState, long nowMs) {
         List<Change> all = changes();
         return new NodeRun(newProcess, newState, nowMs, all.subList(Math.max(0, all.size() - BEFORE_MOST), all.size()));
     }
 
-    /** What commands wanted of the node, the latest at the end. */
+    /** Returns the state changes that commands requested, oldest first, including the latest one. */
     public List<Change> changes() {
         List<Change> all = new ArrayList<>(before);
         all.add(new Change(state, sinceMs));
@@ -82,7 +87,11 @@ public record NodeRun(ProcessRef process, State state, long sinceMs, List<Change
         return properties;
     }
 
-    /** @throws RuntimeException if a field is missing or makes no sense */
+    /**
+     * Parses the properties of a node's run file.
+     *
+     * @throws RuntimeException if a field is missing or malformed
+     */
     static NodeRun of(Properties properties) {
         List<Change> before = new ArrayList<>();
         for (String each; (each = properties.getProperty("before." + before.size())) != null; ) {

@@ -8,48 +8,51 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * One process of this machine, told from a later one that got the same pid.
+ * A reference to a local process that is safe against pid reuse.
  *
- * <p>On Linux the boot id and the start tick identify it exactly, whatever happens to the wall clock. Elsewhere the
- * start time does, with room for the rounding of the system's own records.
+ * <p>On Linux, the boot id and the start time in clock ticks identify the process exactly, even if the wall clock
+ * changes. On other systems the start time is compared, with a tolerance for the operating system's rounding.
  *
- * @param pid process id
- * @param startMs when it started, ms since 1970 as the system tells it
- * @param born boot id and start tick, or empty where the system has neither
+ * @param pid the process id
+ * @param startMs the start time reported by the operating system, in milliseconds since the epoch
+ * @param born the boot id and start tick, or empty if the operating system does not provide them
  */
 public record ProcessRef(long pid, long startMs, String born) {
-    /** Linux rounds the boot time to seconds, so two readings of one start may differ by that much. */
+    /**
+     * The tolerance for comparing start times. Linux rounds the boot time to seconds, so two readings for the same
+     * process may differ by about a second.
+     */
     private static final long START_TOLERANCE_MS = 1_500;
 
     private static final String ALONE = "kill -s \"$1\" \"$2\"";
 
-    /** What a process does now. */
+    /** The state of a process, as reported by the operating system. */
     public enum Life {
-        /** It exists and may use a processor. */
+        /** The process exists and may be scheduled on a CPU. */
         RUNNING,
-        /** It exists and is stopped by a signal. */
+        /** The process exists but is suspended by a signal. */
         PAUSED,
-        /** It ended, also if nobody has collected its exit code yet, or the pid belongs to another process now. */
+        /** The process has exited. This includes a zombie process and a pid that another process has reused. */
         GONE
     }
 
-    /** This Java process. */
+    /** Returns a reference to this JVM's process. */
     public static ProcessRef self() {
         return of(ProcessHandle.current().pid()).orElseThrow();
     }
 
-    /** The process that has the pid now. */
+    /** Returns a reference to the process that currently has the given pid, or empty if there is none. */
     public static Optional<ProcessRef> of(long pid) {
         return ProcessHandle.of(pid).map(handle -> new ProcessRef(pid, startMs(handle), born(procStat(stat(pid)))));
     }
 
-    /** False only if it is known that the machine was started anew since. */
+    /** Returns false only if the machine is known to have rebooted since the process started. */
     boolean isOfThisBoot() {
         String now = self().born;
         return born.isEmpty() || now.isEmpty() || born.startsWith(now.substring(0, now.indexOf('/') + 1));
     }
 
-    /** Looks now; never throws. */
+    /** Queries the operating system for the current state of the process. Never throws. */
     public Life life() {
         Optional<ProcessHandle> handle = ProcessHandle.of(pid);
         if (handle.isEmpty()) {
@@ -66,8 +69,9 @@ public record ProcessRef(long pid, long startMs, String born) {
     }
 
     /**
-     * No thread of it does anything, because it was stopped by a signal or is gone. One that waits for the disk takes a moment to
-     * notice. Where the system has no list of threads the process itself is looked at.
+     * Returns true if no thread of the process is running, because the process is suspended by a signal or has exited.
+     * A thread that is blocked on disk I/O takes a moment to stop. If the operating system does not list threads, the
+     * state of the process is used.
      */
     public boolean isStill() {
         try (DirectoryStream<Path> threads = Files.newDirectoryStream(Path.of("/proc", Long.toString(pid), "task"))) {
@@ -83,7 +87,7 @@ public record ProcessRef(long pid, long startMs, String born) {
         }
     }
 
-    /** The command and its arguments, or empty if the process is gone or another user's. */
+    /** Returns the command and arguments of a process, or empty if it has exited or belongs to another user. */
     public static Optional<String[]> commandLine(long pid) {
         try {
             byte[] bytes = Files.readAllBytes(Path.of("/proc", Long.toString(pid), "cmdline"));
@@ -95,34 +99,40 @@ public record ProcessRef(long pid, long startMs, String born) {
         }
     }
 
-    /** Asks the process to end itself (SIGTERM). */
+    /** Requests a graceful shutdown of the process (SIGTERM). */
     public void terminate() {
         if (life() != Life.GONE) {
             ProcessHandle.of(pid).ifPresent(ProcessHandle::destroy);
         }
     }
 
-    /** Ends the process at once (SIGKILL). */
+    /** Kills the process immediately (SIGKILL). */
     public void kill() {
         if (life() != Life.GONE) {
             ProcessHandle.of(pid).ifPresent(ProcessHandle::destroyForcibly);
         }
     }
 
-    /** Stops the process where it stands (SIGSTOP). */
+    /** Suspends the process (SIGSTOP). */
     public void pause() throws IOException {
         signal("STOP", ALONE);
     }
 
-    /** Lets a stopped process go on (SIGCONT). */
+    /** Resumes the suspended process (SIGCONT). */
     public void resume() throws IOException {
         signal("CONT", ALONE);
     }
 
-    /** Signals the process and all that it has started, which are its group; nothing if it is gone. @param name as {@code KILL} */
+    /**
+     * Sends a signal to the process group that this process leads, which includes its child processes. Does nothing if
+     * the process has exited.
+     *
+     * @param name the name of the signal, such as {@code KILL}
+     */
     public void signalGroup(String name) throws IOException {
         try {
-            signal(name, "kill -s \"$1\" -- \"-$2\" 2>/dev/null || " + ALONE); // It may not lead a group yet.
+            // The process may not lead a process group yet.
+            signal(name, "kill -s \"$1\" -- \"-$2\" 2>/dev/null || " + ALONE);
         } catch (IOException e) {
             if (life() != Life.GONE) {
                 throw e;
@@ -130,7 +140,10 @@ public record ProcessRef(long pid, long startMs, String born) {
         }
     }
 
-    /** The shell's own kill, since a minimal system has no program of that name. */
+    /**
+     * Sends a signal with the shell's built-in {@code kill}, because a minimal system may have no {@code kill}
+     * executable.
+     */
     private void signal(String name, String script) throws IOException {
         if (life() == Life.GONE) {
             throw new IOException("process " + pid + " is gone");
@@ -161,7 +174,10 @@ public record ProcessRef(long pid, long startMs, String born) {
         return Path.of("/proc", Long.toString(pid), "stat");
     }
 
-    /** The fields of a process or thread behind the command's name (which may hold blanks), or null. */
+    /**
+     * Returns the fields of a {@code /proc} stat file that follow the command name, which may contain spaces. Returns
+     * null if the file cannot be read.
+     */
     private static String[] procStat(Path file) {
         try {
             String line = Files.readString(file, StandardCharsets.ISO_8859_1);
@@ -171,7 +187,10 @@ public record ProcessRef(long pid, long startMs, String born) {
         }
     }
 
-    /** Field 22 of the line is the start in ticks since boot; two fields were cut off. */
+    /**
+     * Returns the boot id and start tick of a process, or an empty string if they are unknown. The start time in ticks
+     * since boot is field 22 of the stat file, and {@code stat} omits the first two fields.
+     */
     private static String born(String[] stat) {
         if (stat == null) {
             return "";

@@ -16,14 +16,15 @@ import java.util.Optional;
 import kvctl.node.external.ProgramDiagnostic;
 
 /**
- * The files of the process that runs the programs of a cluster. Only a cluster of programs has them:
+ * The directory of the program host, the process that runs a cluster's external programs. It exists only for clusters
+ * that run an external program:
  *
  * <pre>
- * HOME/clusters/NAME/stage/process.properties   which process that is
- *                          stage.out            what its Java machine says
- *                          NODE.start           asks it to start the node; it deletes the file when it has
- *                          NODE.exit            pid and exit code of the node's last process that has ended
- *                          checks               number of the last check
+ * HOME/clusters/NAME/stage/process.properties   identifies the host process
+ *                          stage.out            output of the host's JVM
+ *                          NODE.start           request to start the node; the host deletes it when done
+ *                          NODE.exit            pid and exit code of the node's last exited process
+ *                          checks               number of the last consistency check
  *                          messages-N.tsv       {@link kvctl.node.external.MessageLog}
  *                          ports.properties     {@link kvctl.node.external.tcp.ProgramPorts}
  *                          remarks.tsv          {@link ProgramDiagnostic}
@@ -34,12 +35,16 @@ public record ProgramHostDir(Path root) {
         return new ProgramHostDir(dir.root().resolve("stage"));
     }
 
-    /** The cluster is one of this machine, and runs a program. @param dir null: it is elsewhere */
+    /**
+     * Returns true if the cluster is local and runs an external program.
+     *
+     * @param dir the cluster's directory, or null for a remote cluster
+     */
     public static boolean isIn(ClusterDir dir) {
         return dir != null && Files.isDirectory(of(dir).root);
     }
 
-    /** The cluster runs a program here, and that has a port of its own. */
+    /** Returns true if the cluster is local and runs an external program that listens on its own port. */
     public static boolean hasPorts(ClusterDir dir) {
         return isIn(dir) && StoredTopology.read(dir).program().hasPort();
     }
@@ -60,7 +65,7 @@ public record ProgramHostDir(Path root) {
         return root.resolve("process.properties");
     }
 
-    /** Empty if it does not run. */
+    /** Returns the program host's process, or empty if it is not running. */
     public Optional<ProcessRef> process() throws IOException {
         try {
             var properties = PropertyFiles.parseOwn(Files.readAllBytes(processFile()), root);
@@ -76,12 +81,14 @@ public record ProgramHostDir(Path root) {
     }
 
     /**
-     * A number that no check of this cluster has had, so that it finds none of their keys.
+     * Allocates a number that no earlier consistency check on this cluster has used, so that the new check does not see
+     * their keys.
      *
-     * @param first for a new cluster, whose program may have kept the data of an earlier one elsewhere
+     * @param first the number to use for the first check of a new cluster, whose external program may still have an
+     *     earlier cluster's data stored elsewhere
      */
     public long nextCheck(long first) throws IOException {
-        synchronized (ProgramHostDir.class) { // A process may lock a file only once.
+        synchronized (ProgramHostDir.class) { // A JVM cannot hold two locks on the same file.
             try (FileChannel file = FileChannel.open(
                     root.resolve("checks"),
                     StandardOpenOption.CREATE,
@@ -97,10 +104,10 @@ public record ProgramHostDir(Path root) {
     }
 
     /**
-     * What the programs have done wrong, without what only repeats: the first break of a rule of Raft, since the rest follows from
-     * it, and the latest remark of each other kind.
+     * Returns the diagnostics about the external programs in chronological order, one per kind. For Raft rule
+     * violations the first is returned, because later ones follow from it. For every other kind the latest is returned.
      *
-     * @param sinceMs since 1970
+     * @param sinceMs the earliest time to include, in milliseconds since the epoch
      */
     public List<ProgramDiagnostic> remarks(long sinceMs) {
         Map<ProgramDiagnostic.Kind, ProgramDiagnostic> notable = new LinkedHashMap<>();

@@ -10,9 +10,12 @@ import java.nio.file.Path;
 import java.util.Properties;
 import java.util.zip.CRC32;
 
-/** The properties files of a cluster's directory: each ends with a sum, and one about processes names the directory it is for. */
+/**
+ * Reads and writes the properties files in a cluster's directory. Each file ends with a checksum, and a file that
+ * refers to processes also records the directory that it belongs to.
+ */
 final class PropertyFiles {
-    /** Begins the last line of a properties file: the CRC32 of what is before it. */
+    /** The prefix of a properties file's last line, which holds the CRC32 of the preceding content. */
     private static final String SUM = "sum=";
 
     private static final String MADE_IN = "made_in";
@@ -20,10 +23,11 @@ final class PropertyFiles {
     private PropertyFiles() {}
 
     /**
-     * A file about processes means nothing in a copy of its directory, for they belong to the original. The directories are
-     * compared, not their paths: links give one directory several.
+     * Parses a file that refers to processes, and checks that it was written for the directory {@code root}. In a copy
+     * of the directory the file is invalid, because the processes belong to the original. The directories are compared
+     * by identity rather than by path, because symbolic links can give a directory several paths.
      *
-     * @throws NoSuchFileException if {@code root} is such a copy
+     * @throws NoSuchFileException if {@code root} is a copy of the original directory
      */
     static Properties parseOwn(byte[] content, Path root) throws IOException {
         Properties properties = parse(content);
@@ -39,7 +43,10 @@ final class PropertyFiles {
         store(file, properties);
     }
 
-    /** Files of older versions have no sum. */
+    /**
+     * Parses a properties file and verifies its checksum. Files written by older releases have no checksum and are
+     * accepted.
+     */
     static Properties parse(byte[] content) throws IOException {
         String text = new String(content, StandardCharsets.ISO_8859_1);
         int end = text.lastIndexOf("\n" + SUM) + 1;

@@ -24,16 +24,23 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * Copies of nodes' files that are still being made. They count for nothing until they are whole and durable, and then get their
- * place in one step. One at a time: whoever makes it holds the cluster's lock.
+ * A temporary directory into which the nodes' files are copied while a checkpoint is saved or restored. The copy has no
+ * effect until it is complete and durable; it is then moved into place by one atomic rename. A cluster has one staging
+ * directory at a time, and its creator must hold the cluster's lock.
  */
 public final class StagingDirectory implements AutoCloseable {
     private static final int BLOCK_BYTES = 64 << 10;
 
-    /** Smaller files are always copied again: of one that is mapped into memory the system does not tell each change. */
+    /**
+     * Files smaller than this are copied again on every pass, because the modification time of a memory-mapped file
+     * does not reflect every change.
+     */
     private static final int LARGE_BYTES = 1 << 20;
 
-    /** Of a file that changed later than that, the next change may leave no trace in its time. */
+    /**
+     * The minimum age of a modification time that can be trusted. If a file was modified more recently, another change
+     * might leave its timestamp the same.
+     */
     private static final long SETTLED_MS = 2_000;
 
     private final ClusterDir cluster;
@@ -43,7 +50,11 @@ public final class StagingDirectory implements AutoCloseable {
     private final ByteBuffer nothing = ByteBuffer.allocateDirect(BLOCK_BYTES);
     private final Map<Path, Long> written = new HashMap<>();
 
-    /** @param beforeEach runs before each file; what it throws ends the work */
+    /**
+     * Creates an empty staging directory, deleting any previous one.
+     *
+     * @param beforeEachFile runs before each file is copied; it can abort the copy by throwing
+     */
     public StagingDirectory(ClusterDir cluster, Runnable beforeEach) throws IOException {
         this.cluster = cluster;
         this.folder = new ClusterDir(Checkpoint.unfinished(cluster));
@@ -53,17 +64,18 @@ public final class StagingDirectory implements AutoCloseable {
     }
 
     /**
-     * Copies what the nodes have on the disk, but for their logs. Once more, it takes over what changed since: so most of it can be
-     * copied while the nodes run, and only the rest while they stand still.
+     * Copies the nodes' files, except their log output. A repeated call copies what has changed since the previous one,
+     * so most data can be copied while the nodes run and only the rest while they are paused.
      */
     public void copyNodes(List<String> nodes) throws IOException {
         copyNodes(cluster, nodes, false);
     }
 
     /**
-     * Makes it what is to take the cluster's place ({@link Swap}).
+     * Fills the staging directory from a checkpoint, so that it can replace the cluster's files (see
+     * {@link CheckpointRestore}).
      *
-     * @param topology of then, with the addresses of now
+     * @param topology the checkpoint's topology, with the nodes' current addresses
      */
     void fill(Checkpoint from, Topology topology) throws IOException {
         List<String> nodes =
@@ -73,7 +85,7 @@ public final class StagingDirectory implements AutoCloseable {
         StoredTopology.write(folder, topology);
     }
 
-    /** Gives it its name. */
+    /** Adds the topology and manifest, syncs all files, and renames the staging directory to the checkpoint's name. */
     public void keepAs(Checkpoint checkpoint, Topology topology, Manifest manifest) throws IOException {
         copyApplied(cluster);
         StoredTopology.write(folder, topology);
@@ -82,7 +94,7 @@ public final class StagingDirectory implements AutoCloseable {
         moveTo(checkpoint.folder());
     }
 
-    /** Bytes that the copies take. */
+    /** Returns the number of bytes that the copied files occupy on disk. */
     public long bytes() {
         return written.values().stream().mapToLong(Long::longValue).sum();
     }
@@ -91,7 +103,10 @@ public final class StagingDirectory implements AutoCloseable {
         return folder.root();
     }
 
-    /** Its files are durable already ({@link #sync}); on return, so is its place. */
+    /**
+     * Renames the staging directory atomically and makes the rename durable. The files must already have been made
+     * durable with {@link #sync}.
+     */
     void moveTo(Path place) throws IOException {
         Files.move(folder.root(), place, StandardCopyOption.ATOMIC_MOVE);
         AtomicFile.sync(folder.root().getParent());
@@ -118,7 +133,7 @@ public final class StagingDirectory implements AutoCloseable {
         }
     }
 
-    /** Makes {@code to} like {@code from}, without {@code but}. */
+    /** Makes the directory {@code to} a mirror of {@code from}, skipping the path {@code excluded}. */
     private void copyFolder(Path from, Path to, Path but, boolean whole) throws IOException {
         ClusterDir.createDirectories(to);
         List<Path> found = paths(from);
@@ -144,7 +159,7 @@ public final class StagingDirectory implements AutoCloseable {
         try (DirectoryStream<Path> paths = Files.newDirectoryStream(folder)) {
             paths.forEach(found::add);
         } catch (NoSuchFileException e) {
-            return found; // A node that never ran, or a folder that it has just deleted.
+            return found; // The node has never run, or it has just deleted this directory.
         }
         return found;
     }
@@ -164,11 +179,11 @@ public final class StagingDirectory implements AutoCloseable {
             written.put(to, copy(in, to, whole));
             Files.setLastModifiedTime(to, isSettled ? now.lastModifiedTime() : FileTime.fromMillis(0));
         } catch (NoSuchFileException e) {
-            return; // The node, which still runs, has just deleted it.
+            return; // The node is still running and has just deleted the file.
         }
     }
 
-    /** What running nodes need to go on is not taken from them. */
+    /** Throws if copying the given number of bytes would leave less free disk space than running nodes need. */
     private void checkRoom(long bytes) throws IOException {
         long left = Files.getFileStore(folder.root()).getUsableSpace();
         if (left - bytes < DiskWatermarks.LITTLE_DISK_BYTES) {
@@ -181,11 +196,12 @@ public final class StagingDirectory implements AutoCloseable {
     }
 
     /**
-     * Files are mostly filled with zeros for later. A checkpoint has holes there, which take no room; a node's own journal must not
-     * have them, or each of its writes would have to find room first.
+     * Copies a file. Node files consist mostly of preallocated zeros, which a checkpoint stores as holes in a sparse
+     * file to save space. A node's live write-ahead log must not be sparse, because each write would then have to
+     * allocate disk blocks first.
      *
-     * @param whole without holes
-     * @return bytes written
+     * @param writeZeros true to write all blocks, false to create a sparse file
+     * @return the number of bytes written
      */
     private long copy(FileChannel in, Path to, boolean whole) throws IOException {
         long at = 0;
@@ -203,13 +219,13 @@ public final class StagingDirectory implements AutoCloseable {
                 at += length;
             }
             if (out.size() < at) {
-                out.write(nothing.clear().limit(1), at - 1); // As long as it was, also with a hole at its end.
+                out.write(nothing.clear().limit(1), at - 1); // Preserve the file's length if it ends with a hole.
             }
         }
         return bytes;
     }
 
-    /** What did not get its place goes. */
+    /** Deletes the staging directory unless it has been moved into place. */
     @Override
     public void close() throws IOException {
         ClusterDir.deleteTree(folder.root());

@@ -9,7 +9,10 @@ import java.nio.file.StandardCopyOption;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 
-/** The topology that a cluster of this machine was started with, as its directory has it. */
+/**
+ * Reads and writes the topology file in a local cluster's directory, which holds the topology that the cluster was
+ * started with.
+ */
 public final class StoredTopology {
     private StoredTopology() {}
 
@@ -17,7 +20,11 @@ public final class StoredTopology {
         MirroredFile.write(dir.topologyFile(), topology.toYaml().getBytes(StandardCharsets.UTF_8));
     }
 
-    /** What clients must know of it. @param startedMs see {@link Endpoints} */
+    /**
+     * Returns the connection details that clients need for a cluster with the given topology.
+     *
+     * @param startedMs the time when the cluster was started; see {@link Endpoints}
+     */
     public static Endpoints endpoints(Topology topology, long startedMs) {
         return new Endpoints(
                 topology.cluster(),
@@ -31,9 +38,10 @@ public final class StoredTopology {
     }
 
     /**
-     * One that makes no sense is set aside, in case somebody wrote it, and its copy takes its place.
+     * Reads the cluster's topology. An invalid file is restored from its backup copy, after being saved as
+     * {@code topology.yaml.damaged} in case a user edited it.
      *
-     * @throws TopologyException if there is no such copy
+     * @throws TopologyException if the file is invalid and there is no valid backup copy
      */
     public static Topology read(ClusterDir dir) {
         Path file = dir.topologyFile();

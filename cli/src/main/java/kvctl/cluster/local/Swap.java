@@ -12,9 +12,10 @@ import kvctl.node.topology.Topology;
 import kvctl.text.AtomicFile;
 
 /**
- * Puts a checkpoint's files in the place of its cluster's. All that is to come is copied first, and is whole and durable before a
- * single rename decides that it comes. Whoever takes the cluster's lock next goes on from there ({@link #finish}), so a crash at
- * any moment leaves the old or leads to the new.
+ * Restores a checkpoint by replacing the cluster's files in a crash-safe way. The new files are first staged and made
+ * durable, and a single rename then commits the restore. After a crash, the next command that takes the cluster's lock
+ * completes a committed restore ({@link #completePending}), so the cluster always ends up with either the old or the
+ * new state.
  */
 public final class Swap implements AutoCloseable {
     private final ClusterDir cluster;
@@ -22,10 +23,10 @@ public final class Swap implements AutoCloseable {
     private final Topology topology;
 
     /**
-     * Copies what is to come; nodes may run meanwhile.
+     * Stages the checkpoint's files. The nodes may keep running during this step.
      *
-     * @param topology of then, with the addresses of now
-     * @param beforeEach runs before each file; what it throws ends the work
+     * @param topology the checkpoint's topology, with the nodes' current addresses
+     * @param beforeEachFile runs before each file is copied; it can abort the restore by throwing
      */
     public Swap(Checkpoint checkpoint, Topology topology, Runnable beforeEach) throws IOException {
         this.cluster = checkpoint.cluster();
@@ -34,14 +35,14 @@ public final class Swap implements AutoCloseable {
         try {
             draft.fill(checkpoint, topology);
             ClusterDir.writeAtomically(nameFile(draft.root()), checkpoint.name().getBytes(StandardCharsets.UTF_8));
-            draft.sync(); // While nodes still run: it takes the longest.
+            draft.sync(); // This is the slowest step, so do it while the nodes are still running.
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
         }
     }
 
-    /** No node runs. */
+    /** Commits the restore and replaces the cluster's files. No node may be running. */
     public void run() throws IOException {
         if (topology.program() == null) {
             writeVersionFloor();
@@ -50,7 +51,10 @@ public final class Swap implements AutoCloseable {
         finish(cluster);
     }
 
-    /** Gives every restored node the version floor. The file arrives with the data, so no node can start without it. */
+    /**
+     * Writes the version floor, the lowest version that may be assigned after the restore, for every restored node. The
+     * file is moved into place together with the data, so no node can start without it.
+     */
     private void writeVersionFloor() throws IOException {
         ClusterDir next = new ClusterDir(draft.root());
         long previous = 0;
@@ -72,7 +76,7 @@ public final class Swap implements AutoCloseable {
         }
     }
 
-    /** What did not come goes. */
+    /** Deletes the staged files unless the restore was committed. */
     @Override
     public void close() throws IOException {
         draft.close();
@@ -86,15 +90,16 @@ public final class Swap implements AutoCloseable {
         return folder.resolve("checkpoint");
     }
 
-    /** A restore was decided, and its files are not all in place. */
+    /** Returns true if a restore has been committed but its files are not all in place yet. */
     public static boolean isUnderWay(ClusterDir cluster) {
         return Files.isDirectory(incoming(cluster));
     }
 
     /**
-     * Does what is left to do of a restore that was decided. No node runs since then, for only who holds the lock starts one.
+     * Completes a committed restore, if there is one. No node can have started since the commit, because starting one
+     * requires the cluster's lock.
      *
-     * @return name of the checkpoint; empty if there was nothing to do
+     * @return the name of the restored checkpoint, or empty if no restore was pending
      */
     public static Optional<String> finish(ClusterDir cluster) throws IOException {
         if (!isUnderWay(cluster)) {
@@ -110,7 +115,10 @@ public final class Swap implements AutoCloseable {
         return Optional.of(name);
     }
 
-    /** Each step may have been done before. */
+    /**
+     * Moves the restored files into the cluster's directory. Every step is idempotent, because a crash may have
+     * interrupted an earlier attempt.
+     */
     private static void put(ClusterDir next, ClusterDir cluster, String name) throws IOException {
         Topology topology = StoredTopology.read(next);
         List<String> nodes =

@@ -1,5 +1,6 @@
 /**
- * The node processes of this machine. {@code Boot} starts some and waits until they are of use, {@code ProcessManager} signals them,
- * whoever started them, and {@code NodeLauncher} knows their command line.
+ * Manages the node processes on this machine. {@code NodeStartup} starts nodes and waits until they are ready,
+ * {@code ProcessManager} sends signals to nodes regardless of which command started them, and {@code NodeLauncher}
+ * builds their command lines.
  */
 package kvctl.cluster.process;
