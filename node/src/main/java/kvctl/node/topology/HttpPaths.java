@@ -1,10 +1,10 @@
 package kvctl.node.topology;
 
 /**
- * The requests that read and write the keys of a program that speaks HTTP. Each is a method, a blank, and a path with {@link #KEY}
- * in it.
+ * The request templates for reading, writing and deleting the keys of an external program that uses HTTP. Each consists
+ * of an HTTP method, a space, and a path that contains the {@link #KEY} placeholder.
  *
- * @param put has the value as its body, unless its path has {@link #VALUE}
+ * @param put the template for a write. The value is sent as the request body, unless the path contains {@link #VALUE}.
  */
 public record HttpPaths(String get, String put, String delete) {
     public static final String KEY = "{key}";
@@ -12,8 +12,11 @@ public record HttpPaths(String get, String put, String delete) {
     public static final HttpPaths DEFAULT = new HttpPaths("GET /kv/{key}", "PUT /kv/{key}", "DELETE /kv/{key}");
 
     /**
-     * @param usual the default of the same setting
-     * @throws IllegalArgumentException with the rest of a sentence that begins with the setting's name
+     * Validates a request template and returns it with its whitespace normalized.
+     *
+     * @param defaultTemplate the default value of the same setting
+     * @throws IllegalArgumentException if the template is invalid; the message completes a sentence that starts with
+     *     the setting's name
      */
     static String checked(String text, String usual) {
         String request = text.strip().replaceFirst("\\s+", " ");

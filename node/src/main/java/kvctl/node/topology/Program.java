@@ -4,35 +4,42 @@ import java.nio.file.Path;
 import java.util.Locale;
 
 /**
- * Somebody's own program, which every node of a cluster runs in place of kvctl's store.
+ * The configuration of an external program, supplied by the user, that every node of a cluster runs instead of kvctl's
+ * built-in store.
  *
- * @param command a line for {@code /bin/sh}, with words such as {@code {data}} that are replaced for each node
- * @param folder where the command runs
- * @param speaks how its keys are read and written
- * @param startMs most time from the start of a process until it takes requests
- * @param paths of its keys, if it speaks HTTP
+ * @param command a command line for {@code /bin/sh}, with placeholders such as {@code {data}} that are replaced for
+ *     each node
+ * @param folder the working directory of the command
+ * @param speaks the protocol used to read and write the program's keys
+ * @param startMs the startup timeout: the maximum time from starting a process until it accepts requests
+ * @param paths the request templates, if the program uses HTTP
  */
 public record Program(String command, String folder, Protocol speaks, int startMs, HttpPaths paths) {
     public static final int START_MS = 10_000;
     public static final int START_MAX_MS = 600_000;
 
-    /** Name of the one group that all its nodes are. */
+    /** The name of the single group that contains all nodes of an external program. */
     public static final String GROUP = "g1";
 
-    /** How a program is talked to. */
+    /** The protocol that kvctl uses to communicate with an external program. */
     public enum Protocol {
-        /** One JSON message a line, on its standard input and output. */
+        /** The Maelstrom protocol: one JSON message per line on the program's standard input and output. */
         MAELSTROM,
-        /** The protocol of Redis, on a port of its own. */
+        /** The Redis protocol, on a TCP port that the program listens on. */
         RESP,
-        /** HTTP/1.1, on a port of its own. */
+        /** HTTP/1.1, on a TCP port that the program listens on. */
         HTTP;
 
         public String word() {
             return TopologyValues.word(this);
         }
 
-        /** @throws IllegalArgumentException with the rest of a sentence that begins with the setting's name */
+        /**
+         * Parses a protocol name, ignoring case.
+         *
+         * @throws IllegalArgumentException if the name is unknown; the message completes a sentence that starts with
+         *     the setting's name
+         */
         public static Protocol of(String word) {
             return TopologyValues.oneOf(word, values());
         }
@@ -42,15 +49,16 @@ public record Program(String command, String folder, Protocol speaks, int startM
         this(command, folder, speaks, startMs, HttpPaths.DEFAULT);
     }
 
-    /** It listens on a port of its own, for clients and for the other nodes. */
+    /** Returns true if the program listens on its own TCP port for clients and other nodes. */
     public boolean hasPort() {
         return speaks != Protocol.MAELSTROM;
     }
 
     /**
-     * Why the words in its command don't fit its protocol, in a sentence; null if they do.
+     * Validates the placeholders in the command against the protocol. Returns a sentence that describes the mismatch,
+     * or null if there is none.
      *
-     * @param setting how the user names a protocol, up to its word
+     * @param setting the text that precedes a protocol name where the user sets it, such as {@code "speaks: "}
      */
     public String misfit(String setting) {
         if (hasPort()) {
@@ -69,17 +77,23 @@ public record Program(String command, String folder, Protocol speaks, int startM
                 : null;
     }
 
-    /** After a dollar, it would be a variable of the shell. */
+    /**
+     * Returns true if the command contains the placeholder. Braces after a dollar sign denote a shell variable and do
+     * not count.
+     */
     private boolean has(String word) {
         return command.replace("${", "").contains("{" + word + "}");
     }
 
-    /** It is told where its node's data directory is. */
+    /** Returns true if the command is given its node's data directory through the {@code {data}} placeholder. */
     public boolean keepsData() {
         return command.contains("{data}");
     }
 
-    /** Its folder becomes a path that means the same everywhere; it is written as seen from {@code other}. */
+    /**
+     * Returns a copy whose working directory is resolved against {@code baseDir}, so that it does not depend on the
+     * current directory.
+     */
     Program beside(Path other) {
         return new Program(command, other.resolve(folder).normalize().toString(), speaks, startMs, paths);
     }

@@ -14,14 +14,15 @@ import kvctl.text.FileError;
 import kvctl.text.TextDecoder;
 
 /**
- * The parts of a cluster: validated and immutable. Node and group ids count from 1 in the order of the file.
+ * The validated, immutable description of a cluster: its nodes, Raft groups and settings. Node and group ids count from
+ * 1 in the order of the topology file.
  *
- * @param cluster name, also the name of its state directory
- * @param shards number of shards, {@value #MIN_SHARDS} to {@value #MAX_SHARDS}; fixed when the cluster is created
- * @param nodes all nodes that there ever were, the removed ones too; the id of the first is 1
- * @param controller ids of the nodes that will hold the shard controller
- * @param groups Raft groups; the id of the first is 1
- * @param service what clients get, the same from all nodes
+ * @param cluster the name of the cluster, which is also the name of its state directory
+ * @param shards the number of shards, {@value #MIN_SHARDS} to {@value #MAX_SHARDS}; fixed when the cluster is created
+ * @param nodes all nodes that have ever been in the cluster, including removed ones; the first has id 1
+ * @param controller the ids of the nodes that initially host the shard controller
+ * @param groups the Raft groups; the first has id 1
+ * @param service the client-facing settings, which are the same on all nodes
  */
 public record Topology(
         String cluster, int shards, List<Node> nodes, List<Integer> controller, List<Group> groups, Service service) {
@@ -34,28 +35,35 @@ public record Topology(
     public static final int DEFAULT_BASE_PORT = 7101;
     public static final String DEFAULT_HOST = "127.0.0.1";
 
-    /** Name of the group that holds the configurations; no other group may have it. */
+    /**
+     * The reserved name of the shard controller's group, which stores the cluster configurations. No other group may
+     * use it.
+     */
     public static final String CONTROLLER = "controller";
 
     private static final int MAX_FILE_BYTES = 1 << 20;
 
     /**
-     * One process. Address and name are free; the id is what the other nodes and the stored state go by.
+     * One node process of the cluster. Other nodes and the stored state identify it by its id, so its name and address
+     * can be chosen freely.
      *
-     * @param added it came when the cluster was there already, and has no part in configuration 1
-     * @param removed it is gone for good, and its id is not used again
+     * @param added true if the node joined an existing cluster, and so is not part of configuration 1
+     * @param removed true if the node was removed permanently; its id is never reused
      */
     public record Node(int id, String name, String host, int port, Settings settings, boolean added, boolean removed) {
         public Node(int id, String name, String host, int port, Settings settings) {
             this(id, name, host, port, settings, false, false);
         }
 
-        /** The same node elsewhere. */
+        /** Returns a copy of this node with a different host and port. */
         public Node at(String newHost, int newPort) {
             return new Node(id, name, newHost, newPort, settings, added, removed);
         }
 
-        /** The same node at {@code HOST[:PORT]}; without a port it keeps its own. Null: that is no address. */
+        /**
+         * Returns a copy of this node at the address {@code HOST[:PORT]}, or null if the address is invalid. If the
+         * port is omitted, the node keeps its current one.
+         */
         public Node at(String address) {
             int colon = address.lastIndexOf(':');
             boolean hasPort =
@@ -70,12 +78,18 @@ public record Topology(
             }
         }
 
-        /** Only its own machine reaches it, as far as the spelling of its host tells. */
+        /**
+         * Returns true if the host is a loopback name or address, so that only the node's own machine can reach it. The
+         * host is not resolved.
+         */
         public boolean isOnLoopback() {
             return TopologyReader.isLoopback(host);
         }
 
-        /** Without what tells a removed node from the next one of its name. */
+        /**
+         * Returns the node's original name, without the {@code .removed-ID} suffix that a removed node gets when its
+         * name is reused.
+         */
         public String firstName() {
             return removed && name.endsWith(mark()) ? name.substring(0, name.length() - mark().length()) : name;
         }
@@ -95,7 +109,7 @@ public record Topology(
         }
     }
 
-    /** One Raft group; {@code nodeIds} are its voters in the order of the file. */
+    /** A Raft group. {@code nodeIds} lists its voters in the order of the topology file. */
     public record Group(int id, String name, List<Integer> nodeIds) {
         public Group {
             nodeIds = List.copyOf(nodeIds);
@@ -103,17 +117,18 @@ public record Topology(
     }
 
     /**
-     * The service to clients, and the ways to keep strangers out.
+     * The cluster-wide settings for serving clients, including encryption and authentication.
      *
-     * @param read promise of a read that asks for no other
-     * @param ack when a write is acknowledged that asks for nothing else
-     * @param storage where nodes keep their data
-     * @param redis what a node does with a Redis client's command for a key that another node leads
-     * @param answerMs until a request by HTTP or RESP has its answer, even if that is that the outcome is unknown
-     * @param tls folder of certificates; empty: connections are not encrypted
-     * @param tokens folder of the files {@code admin.token} and {@code data.token}; empty: the one that the launcher names
-     * @param names host names by which browsers and other clients of HTTP reach the nodes, beside their own; in lower case
-     * @param program that serves the clients; null: kvctl's own store does
+     * @param read the default consistency level of reads
+     * @param ack the default acknowledgement level of writes
+     * @param storage where nodes store their data
+     * @param redis how a node handles a Redis command for a key whose leader is another node
+     * @param answerMs the time limit for responding to an HTTP or RESP request, if necessary with an unknown outcome
+     * @param tls the certificate directory, or empty if connections are not encrypted
+     * @param tokens the directory that contains {@code admin.token} and {@code data.token}, or empty to use the one
+     *     that the launcher specifies
+     * @param names additional host names, in lower case, by which browsers and other HTTP clients reach the nodes
+     * @param program the external program that serves clients, or null for kvctl's built-in store
      */
     public record Service(
             Freshness.Level read,
@@ -136,7 +151,7 @@ public record Topology(
                 List.of(),
                 null);
 
-        /** The same with other folders. */
+        /** Returns a copy with different TLS certificate and token directories. */
         public Service guardedBy(String newTls, String newTokens) {
             return new Service(read, ack, storage, redis, answerMs, newTls, newTokens, names, program);
         }
@@ -145,7 +160,10 @@ public record Topology(
             return new Service(read, ack, storage, redis, answerMs, tls, tokens, names, other);
         }
 
-        /** Names of folders become paths that mean the same everywhere; they are written as seen from {@code folder}. */
+        /**
+         * Returns a copy whose directories are resolved against {@code baseDir}, so that they do not depend on the
+         * current directory.
+         */
         Service beside(Path folder) {
             return guardedBy(path(folder, tls), path(folder, tokens))
                     .by(program == null ? null : program.beside(folder));
@@ -156,72 +174,81 @@ public record Topology(
         }
     }
 
-    /** Where a node keeps its data. */
+    /** The storage engine in which a node stores its data. */
     public enum StorageKind {
-        /** On disk. */
+        /** Stores data on disk. */
         XODUS,
-        /** In memory, but for its promises: it is gone when a majority of a group's nodes stop. */
+        /**
+         * Stores everything except the Raft hard state in memory. A group's data is lost when a majority of its nodes
+         * stop.
+         */
         MEMORY
     }
 
-    /** The two ways to treat a Redis client's command for a key that another node leads. */
+    /** The routing mode for a Redis command whose key is led by another node. */
     public enum RedisRoute {
-        /** Passes it on and answers. */
+        /** The node forwards the command to the leader and returns the reply. */
         PROXY,
-        /** Answers MOVED, as a node of Redis Cluster does. */
+        /** The node redirects the client with a {@code MOVED} error, as in Redis Cluster. */
         MOVED
     }
 
     /**
-     * How one node runs.
+     * The runtime settings of one node.
      *
-     * @param heapBytes largest Java heap of the process
-     * @param snapshotEntries the log is cut after so many applied entries
-     * @param snapshotBytes the log is cut after so many bytes of applied entries
-     * @param heartbeatMs a leader is heard at least this often
-     * @param electionMs shortest silence after which a follower asks for votes; drawn between it and twice as much
-     * @param faults the node obeys commands that break its links
+     * @param heapBytes the maximum Java heap size of the process
+     * @param snapshotEntries the number of applied entries after which the log is compacted
+     * @param snapshotBytes the size of applied entries after which the log is compacted
+     * @param heartbeatMs the maximum interval between messages from a leader
+     * @param electionMs the minimum election timeout; the actual timeout is random, between this value and twice this
+     *     value
+     * @param faults whether the node accepts fault injection commands, such as those that break its links
      */
     public record Settings(
             long heapBytes, long snapshotEntries, long snapshotBytes, int heartbeatMs, int electionMs, boolean faults) {
         public static final Settings DEFAULT = new Settings(128L << 20, 10_000, 16L << 20, 100, 500, false);
 
-        /** The same, and the node obeys commands that break its links. */
+        /** Returns a copy with fault injection enabled. */
         Settings withFaults() {
             return new Settings(heapBytes, snapshotEntries, snapshotBytes, heartbeatMs, electionMs, true);
         }
 
-        /** The same, and the node refuses such commands. */
+        /** Returns a copy with fault injection disabled. */
         public Settings withoutFaults() {
             return new Settings(heapBytes, snapshotEntries, snapshotBytes, heartbeatMs, electionMs, false);
         }
 
-        /** For tables that are in memory: a quarter, so that a second copy fits in while a snapshot is received. */
+        /**
+         * Returns the size limit for in-memory tables. It is a quarter of the heap, so that a second copy fits while a
+         * snapshot is being received.
+         */
         public long memoryBytes() {
             return heapBytes / 4;
         }
 
-        /** Longest silence before an election, in ms. */
+        /** Returns the maximum election timeout in milliseconds. */
         public int electionMaxMs() {
             return 2 * electionMs;
         }
 
         /**
-         * Flags for the JVM of a node, to stand before {@code -jar}: a small machine each, because many share one. The
-         * jar's manifest opens sun.nio.ch, so a node is always started by {@code -jar}. Off-heap buffers are Netty's.
+         * Returns the JVM flags for a node process, which go before {@code -jar}. They keep each JVM small, because
+         * many nodes may share one machine. A node is always started with {@code -jar}, because the jar's manifest
+         * opens sun.nio.ch. The direct memory is for Netty's buffers.
          */
         public List<String> jvmFlags() {
             return List.of(
-                    "-Xms" + Math.min(heapBytes, 96L << 20), // A heap that grows is collected as a whole each time.
+                    "-Xms" + Math.min(heapBytes, 96L << 20), // Each time the heap grows, it needs a full GC.
                     "-Xmx" + heapBytes,
                     "-XX:MaxDirectMemorySize=" + Math.max(64L << 20, heapBytes / 2),
                     "-Xss512k",
                     "-XX:+UseSerialGC",
-                    // Entries and rows that outlive one collection stay for seconds; they are copied once.
+                    // Entries and rows that survive one collection live for seconds, so promote them at once and copy
+                    // them only once.
                     "-XX:MaxTenuringThreshold=0",
                     "-XX:SurvivorRatio=64",
-                    // The second compiler waits for what is really hot: in the first minute it would take half the
-                    // processor.
+                    // Restrict the C2 compiler to very hot code. Otherwise it would use half of the CPU during the
+                    // first minute.
                     "-XX:Tier4InvocationThreshold=200000",
                     "-XX:Tier4MinInvocationThreshold=24000",
                     "-XX:Tier4CompileThreshold=600000",
@@ -240,9 +267,9 @@ public record Topology(
     }
 
     /**
-     * Reads and checks a file.
+     * Reads and validates a topology file.
      *
-     * @throws TopologyException with every problem of the file, in its order
+     * @throws TopologyException with all problems of the file, in file order
      */
     public static Topology read(Path file) {
         try {
@@ -262,20 +289,21 @@ public record Topology(
     }
 
     /**
-     * Checks a text.
+     * Parses and validates a topology in YAML.
      *
-     * @param fileName what problems are reported under
-     * @throws TopologyException with every problem of the text, in its order
+     * @param fileName the file name to show in error messages
+     * @throws TopologyException with all problems of the text, in the order in which they appear
      */
     public static Topology parse(String fileName, String yaml) {
         return new TopologyReader(fileName, yaml).read();
     }
 
     /**
-     * The topology of a start without a file: nodes n1.. on 127.0.0.1 and ports that follow each other, groups g1.. on up to
-     * three nodes each (a single group on up to five), spread evenly.
+     * Returns the default topology, which is used when a cluster is started without a file. It has nodes n1, n2, ... on
+     * consecutive ports of 127.0.0.1, and groups g1, g2, ... spread evenly over them. Each group has up to three
+     * replicas, except that a single group has five if there are at least five nodes.
      *
-     * @throws TopologyException if a number or the name is out of bounds
+     * @throws TopologyException if the name is invalid or a number is out of range
      */
     public static Topology defaults(String name, int nodes, int groups, int basePort) {
         check(isName(name), "'" + name + "' is not a valid cluster name: " + TopologyValues.NAME_RULE);
@@ -307,7 +335,7 @@ public record Topology(
     }
 
     /**
-     * The same nodes, all running a program: one group with one shard, and no controller.
+     * Returns a copy in which all nodes run the given external program, as one group with one shard and no controller.
      *
      * @throws TopologyException if there are more nodes than a group may have
      */
@@ -319,25 +347,25 @@ public record Topology(
         return new Topology(cluster, 1, nodes, List.of(), List.of(all), service.by(program));
     }
 
-    /** The program that its nodes run; null: kvctl's own store. */
+    /** Returns the external program that the nodes run, or null if they run kvctl's built-in store. */
     public Program program() {
         return service.program();
     }
 
-    /** True if a cluster, a node or a group may be called so. */
+    /** Returns true if the text is a valid name for a cluster, node or group. */
     public static boolean isName(String text) {
         return TopologyValues.NAME.matcher(text).matches();
     }
 
-    /** The controller's nodes unless the file names others: the first three. */
+    /** Returns the ids of the default controller nodes, which are the first three nodes, or all if there are fewer. */
     public static List<Integer> firstNodes(int nodes) {
         return IntStream.rangeClosed(1, Math.min(nodes, 3)).boxed().toList();
     }
 
     /**
-     * The same under another cluster name.
+     * Returns a copy with a different cluster name.
      *
-     * @throws TopologyException if it is no name
+     * @throws TopologyException if the name is invalid
      */
     public Topology withCluster(String name) {
         check(isName(name), "'" + name + "' is not a valid cluster name: " + TopologyValues.NAME_RULE);
@@ -348,7 +376,11 @@ public record Topology(
         return new Topology(cluster, shards, nodes, controller, groups, newService);
     }
 
-    /** @throws TopologyException if there is no such node, with the nearest name */
+    /**
+     * Returns the node with the given name.
+     *
+     * @throws TopologyException if there is no such node; the message suggests the closest name
+     */
     public Node node(String name) {
         for (Node node : nodes) {
             if (node.name().equals(name)) {
@@ -360,17 +392,17 @@ public record Topology(
                 "Cluster '" + cluster + "' has no node '" + name + "'." + TopologyReader.didYouMean(name, names));
     }
 
-    /** @param id from 1 */
+    /** Returns the node with the given id. Ids start at 1. */
     public Node node(int id) {
         return nodes.get(id - 1);
     }
 
-    /** The nodes that there are. */
+    /** Returns the nodes that have not been removed. */
     public List<Node> present() {
         return nodes.stream().filter(node -> !node.removed()).toList();
     }
 
-    /** The one of that name that there is; null if there is none, or it was removed. */
+    /** Returns the node with the given name, or null if there is none or it has been removed. */
     public Node present(String name) {
         return present().stream()
                 .filter(node -> node.name().equals(name))
@@ -378,7 +410,10 @@ public record Topology(
                 .orElse(null);
     }
 
-    /** The same with one more node, which has the settings of the first one, and may have the name of a removed one. */
+    /**
+     * Returns a copy with an additional node, which gets the settings of the first node. It may reuse the name of a
+     * removed node.
+     */
     public Topology adding(int id, String name, String host, int port) {
         List<Node> all = new ArrayList<>(nodes);
         check(
@@ -389,7 +424,7 @@ public record Topology(
         return new Topology(cluster, shards, all, controller, groups, service);
     }
 
-    /** The same without a node, but for its id and name. */
+    /** Returns a copy in which the given node is marked as removed. The node stays in the list with its id and name. */
     public Topology removing(int id) {
         List<Node> all = new ArrayList<>(nodes);
         Node gone = node(id);
@@ -397,24 +432,24 @@ public record Topology(
         return new Topology(cluster, shards, all, controller, groups, service);
     }
 
-    /** All nodes share one machine, and its processors. */
+    /** Returns true if all current nodes have the same host, and so share its CPUs. */
     public boolean isOnOneMachine() {
         return present().stream().map(Node::host).distinct().count() == 1;
     }
 
-    /** Nodes keep their data in memory and forget it when they end. */
+    /** Returns true if the nodes store their data in memory and lose it when they stop. */
     public boolean isInMemory() {
         return service.storage() == StorageKind.MEMORY;
     }
 
-    /** Groups that have a replica on the node, in order. */
+    /** Returns the groups that have a replica on the given node, in id order. */
     public List<Group> groupsOn(int nodeId) {
         return groups.stream().filter(g -> g.nodeIds().contains(nodeId)).toList();
     }
 
     /**
-     * The first map: configuration 1, shards split evenly over the groups in order, so that no group has more than one
-     * shard more than another, and the controller. Leaders are not known.
+     * Returns the initial shard map (configuration 1), including the controller group. The shards are divided among the
+     * groups in order, so that their shard counts differ by at most one. No leaders are set.
      */
     public ShardMap shardMap() {
         int[] shardGroups = new int[shards];
@@ -440,7 +475,7 @@ public record Topology(
                 ShardMap.Steering.FREE);
     }
 
-    /** Warnings of what works but is hardly meant, one line each. */
+    /** Returns one-line warnings about settings that are valid but probably unintended. */
     public List<String> warnings() {
         List<String> warnings = new ArrayList<>();
         for (Group group : groups) {
@@ -468,7 +503,7 @@ public record Topology(
         return warnings;
     }
 
-    /** A complete file: {@link #parse} of it gives an equal topology. */
+    /** Returns this topology as a complete YAML file, which {@link #parse} turns back into an equal topology. */
     public String toYaml() {
         return TopologyWriter.write(this);
     }

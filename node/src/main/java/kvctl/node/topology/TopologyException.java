@@ -3,26 +3,29 @@ package kvctl.node.topology;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** A topology that can't be used; says everything that is wrong with it at once. */
+/** Thrown when a topology is invalid. It reports all problems at once. */
 public final class TopologyException extends RuntimeException {
     private final List<Problem> problems;
 
     /**
-     * One thing that is wrong.
+     * A single validation error in a topology.
      *
-     * @param file name of the file; empty if the problem is not one of a place in a file
-     * @param line from 1; 0 if the problem has no place
-     * @param column from 1
-     * @param message one line
-     * @param sourceLine the line as it stands in the file
+     * @param file the file name, or empty if the problem has no position in a file
+     * @param line the line number starting at 1, or 0 if the problem has no position
+     * @param column the column number starting at 1
+     * @param message a one-line description
+     * @param sourceLine the text of the offending line
      */
     public record Problem(String file, int line, int column, String message, String sourceLine) {
-        /** File, place and message in one line, without the source. */
+        /** Returns the file, position and message on one line, without the source line. */
         public String headline() {
             return line == 0 ? message : file + ":" + line + ":" + column + ": " + message;
         }
 
-        /** The headline; below it the source line and a caret under the column, where there is one. */
+        /**
+         * Returns the headline, followed by the source line and a caret under the column if the problem has a source
+         * line.
+         */
         @Override
         public String toString() {
             if (line == 0 || sourceLine.isBlank()) {
@@ -45,7 +48,7 @@ public final class TopologyException extends RuntimeException {
         return new TopologyException(List.of(new Problem("", 0, 0, message, "")));
     }
 
-    /** In the order of the file; never empty. */
+    /** Returns the problems in file order. The list is never empty. */
     public List<Problem> problems() {
         return problems;
     }

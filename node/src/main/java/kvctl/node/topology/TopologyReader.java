@@ -31,7 +31,7 @@ import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
 import kvctl.text.Confusables;
 
-/** Turns one YAML text into a topology. Goes on after a mistake, so that one run reports all of them. */
+/** Parses and validates one YAML topology. It continues after an error, so that a single run reports all problems. */
 final class TopologyReader {
     private static final String[] TOP = {
         "cluster",
@@ -66,10 +66,10 @@ final class TopologyReader {
     private final String[] lines;
     private final List<Problem> problems = new ArrayList<>();
 
-    /** Every node that the file names, well or badly made, to its id. */
+    /** The id of every node that the file declares, by name, including nodes with invalid settings. */
     private final Map<String, Integer> nodeIds = new LinkedHashMap<>();
 
-    /** Names that nodes got later, to what the removed ones are called that had them when the cluster began. */
+    /** Maps each name that an added node has reused to the current name of the removed node that originally had it. */
     private final Map<String, String> reused = new LinkedHashMap<>();
 
     TopologyReader(String fileName, String yaml) {
@@ -201,7 +201,10 @@ final class TopologyReader {
         throw failed();
     }
 
-    /** What was copied along with the text is told alone: it makes a mistake of every line. */
+    /**
+     * Builds the exception for the collected problems. If the text was pasted with line numbers or email quote markers,
+     * only that is reported, because it makes every line an error.
+     */
     private TopologyException failed() {
         List<Integer> written = new ArrayList<>();
         for (int i = 0; i < lines.length; i++) {
@@ -219,7 +222,7 @@ final class TopologyReader {
         }
         problems.sort(Comparator.comparingInt(Problem::line).thenComparingInt(Problem::column));
         return new TopologyException(
-                problems.stream().distinct().toList()); // An anchor's are found at each repetition.
+                problems.stream().distinct().toList()); // A problem inside a YAML anchor is found again at each alias.
     }
 
     private boolean areNumbered(List<Integer> written) {
@@ -235,8 +238,8 @@ final class TopologyReader {
     }
 
     /**
-     * What SnakeYAML takes of a line that people see as YAML: tabs that indent nothing and blanks of other widths become
-     * blanks, and the fences around a text that was copied go.
+     * Normalizes a line that looks like valid YAML so that SnakeYAML accepts it. Unicode spaces and tabs that are not
+     * indentation become plain spaces, and Markdown code fences are removed.
      */
     private static String plain(String line) {
         if (line.startsWith(FENCE)) {
@@ -252,7 +255,10 @@ final class TopologyReader {
         return new String(plain);
     }
 
-    /** What only looks like a colon, a quote or a bracket makes a parser read on, and complain about what stands behind. */
+    /**
+     * Reports the first Unicode lookalike of a colon, quote or bracket up to {@code lastLine}, and returns true if
+     * there is one. The YAML parser reads past such a character and reports a misleading error further on.
+     */
     private boolean findsOddCharacter(int lastLine) {
         for (int i = 0; i < Math.min(lastLine, lines.length); i++) {
             String bare = QUOTED.matcher(withoutComment(plain(lines[i])))
@@ -268,8 +274,11 @@ final class TopologyReader {
     }
 
     /**
-     * @param faultsAtHome nodes that only their own machine reaches obey faults, unless their own line says otherwise
-     * @param known fields that a node may have
+     * Parses the {@code nodes} section.
+     *
+     * @param faultsOnLoopback whether nodes on a loopback address have fault injection enabled unless their own entry
+     *     disables it
+     * @param allowed the fields that a node may have
      */
     private List<Node> nodes(Map<String, Field> top, Settings settings, boolean faultsAtHome, String... known) {
         int basePort = value(top, "base_port", Topology.DEFAULT_BASE_PORT, TopologyReader::port);
@@ -311,8 +320,9 @@ final class TopologyReader {
     }
 
     /**
-     * Groups are written as they began, where the name meant the removed node. On this machine the file may say instead
-     * what a running cluster is to become ({@code cluster up --apply}).
+     * Records whether an added node has reused the name of this removed node. Groups list their original members, so
+     * there the name must refer to the removed node. Loopback nodes are exempt, because their file may instead describe
+     * the desired state of a running cluster ({@code cluster up --apply}).
      */
     private void findReuse(Node removed, List<Node> nodes) {
         for (Node node : nodes) {
@@ -323,7 +333,10 @@ final class TopologyReader {
         }
     }
 
-    /** By its spelling: a file means the same wherever it is read. */
+    /**
+     * Returns true if the host is a loopback name or address. The host is not resolved, so that a file has the same
+     * meaning on every machine.
+     */
     static boolean isLoopback(String host) {
         return host.equalsIgnoreCase("localhost") || host.matches("127(\\.[0-9]+){3}|::1");
     }
@@ -332,7 +345,7 @@ final class TopologyReader {
         return TopologyValues.wholeNumber(text, 1, 65535);
     }
 
-    /** Settings in {@code own}, the rest from {@code otherwise}. */
+    /** Parses the node settings in {@code entries}, and takes the missing ones from {@code defaults}. */
     private Settings settings(Map<String, Field> own, Settings otherwise) {
         Map<String, Field> snapshot = section(own, "snapshot", "'snapshot'", "entries", "bytes");
         Settings settings = new Settings(
@@ -366,7 +379,7 @@ final class TopologyReader {
         return groups;
     }
 
-    /** A list of node names as ids. */
+    /** Parses a list of node names and returns their ids. */
     private List<Integer> replicas(Field field, String where) {
         List<Integer> ids = new ArrayList<>();
         if (!(field.value() instanceof Sequence sequence)) {
@@ -407,7 +420,10 @@ final class TopologyReader {
         return ids;
     }
 
-    /** The fields of a mapping whose names are the user's: nodes or groups. */
+    /**
+     * Returns the entries of a required mapping whose keys are chosen by the user, that is, {@code nodes} or
+     * {@code groups}.
+     */
     private Collection<Field> named(Map<String, Field> top, String name, int most) {
         Field field = top.get(name);
         if (field == null) {
@@ -438,7 +454,10 @@ final class TopologyReader {
         return field == null ? Map.of() : fields(field.value(), where, known);
     }
 
-    /** The fields of a mapping whose names are ours. One without a value is as good as none. */
+    /**
+     * Returns the fields of a mapping with a fixed set of keys, and reports unknown keys. A field without a value is
+     * treated as absent.
+     */
     private Map<String, Field> fields(Item item, String where, String... known) {
         if (!(item instanceof Mapping mapping)) {
             problem(item.at(), where + " must have fields: " + String.join(", ", known) + ".");
@@ -450,11 +469,11 @@ final class TopologyReader {
             if (!names.contains(field.name())) {
                 String letters = field.name().replaceAll("[^a-z_]", "");
                 if (names.contains(letters)) {
-                    fields.putIfAbsent(letters, field); // It is not missing, too.
+                    fields.putIfAbsent(letters, field); // Avoid also reporting the misspelled field as missing.
                 }
                 String hint = didYouMean(field.name(), names);
                 if (known == TOP && field.isAnchored() && hint.isEmpty()) {
-                    continue; // It only stands there to be repeated.
+                    continue; // The field only defines an anchor for aliases to refer to.
                 }
                 problem(
                         field.at(),
@@ -502,7 +521,7 @@ final class TopologyReader {
         return otherwise;
     }
 
-    /** Where a value stands; of a value that is not there, where its field stands. */
+    /** Returns the position of a field's value, or of the field itself if the value is empty. */
     private static Place placeOf(Field field) {
         return field.value() instanceof Scalar scalar && scalar.text() == null
                 ? field.at()
@@ -511,7 +530,8 @@ final class TopologyReader {
 
     private void problem(Place at, String message) {
         String source = at.line() >= 1 && at.line() <= lines.length ? lines[at.line() - 1] : "";
-        String odd = Confusables.firstIn(withoutComment(source)); // All that has a meaning is ASCII.
+        // All YAML syntax and valid names are ASCII, so other characters are a likely cause.
+        String odd = Confusables.firstIn(withoutComment(source));
         String why = odd == null ? message : message + " The line has " + odd + " in it.";
         problems.add(new Problem(fileName, Math.max(1, at.line()), Math.max(1, at.column()), why, source));
     }
@@ -524,7 +544,7 @@ final class TopologyReader {
         return text.lines().findFirst().orElse("unreadable");
     }
 
-    /** {@code " Did you mean 'x'?"} with the nearest candidate, or nothing if none is near. */
+    /** Returns {@code " Did you mean 'x'?"} for the closest candidate, or an empty string if none is close. */
     static String didYouMean(String name, Collection<String> candidates) {
         String nearest = null;
         int best = Math.max(1, name.length() / 3) + 1;
@@ -538,7 +558,10 @@ final class TopologyReader {
         return nearest == null ? "" : " Did you mean '" + nearest + "'?";
     }
 
-    /** Fewest letters to insert, delete, replace or swap with their neighbour. */
+    /**
+     * Returns the edit distance: the minimum number of insertions, deletions, substitutions and swaps of adjacent
+     * characters.
+     */
     private static int distance(String a, String b) {
         int[][] d = new int[a.length() + 1][b.length() + 1];
         for (int i = 0; i <= a.length(); i++) {

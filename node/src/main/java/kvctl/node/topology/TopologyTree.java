@@ -35,17 +35,21 @@ final class TopologyTree {
         Place at();
     }
 
-    /** Line and column, both from 1. */
+    /** A position in the YAML text. Line and column both start at 1. */
     record Place(int line, int column) {}
 
-    /** {@code text} is null for an empty value, {@code ~} or {@code null}. */
+    /** A YAML scalar. {@code text} is null for an empty value, {@code ~} or {@code null}. */
     record Scalar(Place at, String text) implements Item {}
 
     record Sequence(Place at, List<Item> items) implements Item {}
 
     record Mapping(Place at, List<Field> fields) implements Item {}
 
-    /** @param isAnchored the value has a name by which others repeat it */
+    /**
+     * One entry of a YAML mapping.
+     *
+     * @param isAnchored true if the value defines an anchor that aliases can refer to
+     */
     record Field(Place at, String name, Item value, boolean isAnchored) {}
 
     /** Reports text that cannot be parsed into a tree. */
@@ -85,11 +89,12 @@ final class TopologyTree {
             throw new SyntaxException(
                     place(e.getProblemMark() == null ? reader.getMark() : e.getProblemMark()), problem);
         } catch (ReaderException e) {
-            // The reader checks ahead of its own position.
+            // SnakeYAML's reader validates ahead of its own position, so locate the invalid character in the text.
             String before = yaml.substring(0, Math.max(0, yaml.indexOf(e.getCodePoint())));
             int line = before.split("\n", -1).length;
             throw new SyntaxException(new Place(line, before.length() - before.lastIndexOf('\n')), e.getMessage());
-        } catch (YAMLException | IllegalArgumentException e) { // The latter comes from malformed tags and escapes.
+        } catch (YAMLException | IllegalArgumentException e) {
+            // IllegalArgumentException comes from malformed tags and escapes.
             String problem = e.getMessage().startsWith("Nesting Depth")
                     ? TOO_DEEP
                     : e.getMessage().replaceFirst("\\.$", "");
@@ -132,7 +137,7 @@ final class TopologyTree {
             if (key.getValue().equals("<<")) {
                 merge(key, item(value, depth + 1), others);
             } else {
-                // The node of an alias is the anchored one, which stands earlier in the text.
+                // An alias resolves to the anchored node, which appears earlier in the text than this key.
                 boolean isAnchored = value.getAnchor() != null
                         && value.getStartMark().getIndex() > key.getStartMark().getIndex();
                 fields.add(new Field(place(key.getStartMark()), key.getValue(), item(value, depth + 1), isAnchored));

@@ -7,7 +7,10 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import kvctl.protocol.DurationText;
 
-/** How single values of a topology are written. Each throws IllegalArgumentException with the end of a sentence. */
+/**
+ * Parses and formats the scalar values of a topology file. On invalid input, each parser throws an
+ * {@link IllegalArgumentException} whose message completes a sentence that starts with the setting's name.
+ */
 final class TopologyValues {
     static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,62}");
     static final String NAME_RULE = "1 to 63 of A-Z a-z 0-9 . _ - beginning with a letter or a digit";
@@ -43,7 +46,7 @@ final class TopologyValues {
         };
     }
 
-    /** The constant whose name this is. */
+    /** Returns the enum constant with the given name, ignoring case. */
     static <T extends Enum<T>> T oneOf(String text, T[] values) {
         for (T value : values) {
             if (word(value).equalsIgnoreCase(text)) {
@@ -54,12 +57,15 @@ final class TopologyValues {
         throw new IllegalArgumentException("must be " + words + ", not '" + text + "'.");
     }
 
-    /** How {@link #oneOf} reads it. */
+    /** Returns the lower-case name of an enum constant, which {@link #parseEnum} accepts. */
     static String word(Enum<?> value) {
         return value.name().toLowerCase(Locale.ROOT);
     }
 
-    /** {@code 128m}, {@code 16MiB}, {@code 65536}; a letter always means a power of 1024, as for the JVM. */
+    /**
+     * Parses a size such as {@code 128m}, {@code 16MiB} or {@code 65536}. Units are always powers of 1024, as in JVM
+     * options.
+     */
     static long bytes(String text, long min, long max) {
         String rule = "must be a size from " + bytesText(min) + " to " + bytesText(max);
         Matcher m = SIZE.matcher(text);
@@ -88,7 +94,7 @@ final class TopologyValues {
         return (int) inRange(ms, minMs, maxMs, rule, text);
     }
 
-    /** The shortest exact form that {@link #bytes} reads. */
+    /** Formats a size in the shortest exact form that {@link #parseSize} accepts. */
     static String bytesText(long bytes) {
         String[] units = {"", "KiB", "MiB", "GiB"};
         int unit = 0;
