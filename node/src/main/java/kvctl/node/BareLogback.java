@@ -10,18 +10,23 @@ import org.slf4j.spi.MDCAdapter;
 import org.slf4j.spi.SLF4JServiceProvider;
 
 /**
- * Logback without its search for a configuration, which takes a tenth of a node's start and whose result {@link NodeLog} throws away.
- * It is public because SLF4J makes it.
+ * An SLF4J provider that starts Logback without automatic configuration. Logback's search for a configuration takes a
+ * tenth of a node's startup time, and {@link NodeLog} would discard the result anyway. The class is public because
+ * SLF4J instantiates it.
  */
 public final class BareLogback implements SLF4JServiceProvider {
     private final LoggerContext context = new LoggerContext();
     private final IMarkerFactory markers = new BasicMarkerFactory();
     private final MDCAdapter mdc = new LogbackMDCAdapter();
 
-    /** The context of this process; it is Logback's usual one if something has asked for a logger before. */
+    /**
+     * Selects this provider and returns the logger context of the process. If a logger was requested earlier, SLF4J is
+     * already initialized and Logback's default context is returned.
+     */
     static LoggerContext context() {
         System.setProperty(LoggerFactory.PROVIDER_PROPERTY_KEY, BareLogback.class.getName());
-        System.setProperty("slf4j.internal.verbosity", "WARN"); // Or SLF4J reports the choice on stderr.
+        // Otherwise SLF4J reports the selected provider on stderr.
+        System.setProperty("slf4j.internal.verbosity", "WARN");
         return (LoggerContext) LoggerFactory.getILoggerFactory();
     }
 

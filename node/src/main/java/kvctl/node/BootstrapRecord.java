@@ -8,10 +8,12 @@ import kvctl.node.topology.Topology;
 import kvctl.text.AtomicFile;
 
 /**
- * The cluster that a node's data was made for: shards, the members of every group, and where it is kept. A small file
- * {@link #beside} the data. An edit of the topology's groups or shards would otherwise lead to two majorities or to keys
- * that are not found (HAZARDS M11), and an emptied data directory to a node that has forgotten its votes (D11). There is
- * a copy, so that a damaged one is not taken for another cluster's.
+ * A small file that records the cluster layout that a node's data was created for: the shard count, the members of
+ * every group, and the storage mode. {@link #resolveMetadataFile} determines its location.
+ *
+ * <p>The record is checked at startup. Without that check, editing the topology's groups or shards could cause split
+ * brain or make keys unreachable (HAZARDS M11), and a node with an emptied data directory would rejoin without its
+ * votes (D11). A second copy is stored so that a corrupt record is not mistaken for the record of another cluster.
  */
 final class BootstrapRecord {
     private static final String FENCE = "promises";
@@ -34,8 +36,9 @@ final class BootstrapRecord {
     }
 
     /**
-     * Where a node keeps this file: beside a directory called {@code data}, else in it. Also in {@code /data}:
-     * that is mostly a container's volume, and what is beside it can't be written, or goes with the container.
+     * Returns the path of one of a node's metadata files: next to the data directory if that directory is named
+     * {@code data}, and otherwise inside it. For {@code /data} the file also goes inside, because that is usually a
+     * container volume whose parent is read-only or is discarded with the container.
      */
     static Path beside(Path dataDirectory, String name) {
         Path absolute = dataDirectory.toAbsolutePath();
@@ -64,10 +67,10 @@ final class BootstrapRecord {
     }
 
     /**
-     * Before the storage is opened.
+     * Verifies that the existing data matches the topology. Must be called before the storage is opened.
      *
-     * @param node whose data it is
-     * @throws NodeException if the data is of another membership, or gone
+     * @param node the name of the node that owns the data
+     * @throws NodeException if the data was created for a different cluster layout, or is missing
      */
     void check(String node) throws IOException {
         if (!Files.exists(file)) {
@@ -75,7 +78,8 @@ final class BootstrapRecord {
         }
         String kept = read(copy);
         String made = fits(kept) ? kept : read(file);
-        boolean isOlder = made.equals(members); // The other lines came later, and are added by record().
+        // The older format has no controller and storage lines; persist() adds them.
+        boolean isOlder = made.equals(members);
         boolean forgets = isOlder && isInMemory && Files.exists(dataDirectory.resolve("env"));
         if (!made.equals(text) && !isOlder || forgets) {
             throw new NodeException(dataDirectory
@@ -96,12 +100,15 @@ final class BootstrapRecord {
         return made.equals(text) || made.equals(members);
     }
 
-    /** Whatever the bytes are; nothing if there is no such file. */
+    /** Reads a file as UTF-8, tolerating malformed bytes. Returns an empty string if the file does not exist. */
     private static String read(Path path) throws IOException {
         return Files.exists(path) ? new String(Files.readAllBytes(path), StandardCharsets.UTF_8) : "";
     }
 
-    /** Nothing is in a directory that held a node's data and votes. */
+    /**
+     * Returns true if the data directory has no hard state file, which means that the node's data and votes are
+     * missing.
+     */
     static boolean isGone(Path dataDirectory) {
         return Files.notExists(dataDirectory.resolve(FENCE));
     }
@@ -113,7 +120,10 @@ final class BootstrapRecord {
                 .orElse("something is missing");
     }
 
-    /** After the storage is open: from now on the data is expected to be there. Durable on return. */
+    /**
+     * Writes both copies of the bootstrap record durably, unless they are up to date. Must be called after the storage
+     * is opened, because later starts expect the data to exist.
+     */
     void record() throws IOException {
         if (!read(file).equals(text) || !read(copy).equals(text)) {
             write(copy);
@@ -124,12 +134,13 @@ final class BootstrapRecord {
     private void write(Path path) throws IOException {
         AtomicFile.replaceDurably(path, text.getBytes(StandardCharsets.UTF_8), file.resolveSibling("origin.new"));
         try {
-            // The whole way up may have been made just now (HAZARDS D9).
+            // Sync all ancestor directories, because any of them may have just been created (HAZARDS D9).
             for (Path above = file.getParent().getParent(); above != null; above = above.getParent()) {
                 AtomicFile.sync(above);
             }
         } catch (IOException e) {
-            // It can't be written, so what is in it was not made by us: somebody else's folder, or the root of a Mac.
+            // An ancestor that cannot be synced is not writable (another user's directory, or the root on macOS), so
+            // this process created nothing in it.
         }
     }
 }

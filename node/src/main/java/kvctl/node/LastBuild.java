@@ -13,8 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file {@code build} in a data directory, which names the build that opened the directory last. A build that can't read the data
- * can then say which one can. It is only for messages, so a node starts whatever the file holds.
+ * The {@code build} file in a data directory, which records the kvctl build that last opened the directory. A build
+ * that cannot read the data can then tell the user which build can. The file is used only in messages, so its content
+ * never prevents a node from starting.
  */
 final class LastBuild {
     private static final Logger LOG = LoggerFactory.getLogger(LastBuild.class);
@@ -22,7 +23,7 @@ final class LastBuild {
 
     private final Path file;
 
-    /** Empty if it is not known. */
+    /** The name of the build that last opened the data directory, or an empty string if unknown. */
     private final String name;
 
     LastBuild(Path dataDirectory) {
@@ -43,18 +44,24 @@ final class LastBuild {
         return !name.isEmpty() && !name.equals(Build.THIS.name());
     }
 
-    /** The failure to open the directory, with both builds if they differ. */
+    /**
+     * Adds the names of the previous and the current build to a failure to open the storage. Returns the failure
+     * unchanged if the previous build is the same or unknown.
+     */
     StorageException explain(StorageException failure) {
         String builds = " (kvctl " + name + " opened the data last; this is " + Build.THIS.name() + ")";
         return isOther() ? new StorageException(failure.getMessage() + builds, failure) : failure;
     }
 
-    /** The line for the log: this build, and the one before it if that was another. */
+    /**
+     * Returns the startup log line, which names the current build and, if different, the build that last opened the
+     * data.
+     */
     String line() {
         return "kvctl " + Build.THIS.name() + (isOther() ? "; the data was last opened by " + name : "");
     }
 
-    /** Writes this build down; the storage must be open. */
+    /** Writes the name of the current build to the {@code build} file. The storage must be open. */
     void record() {
         try {
             if (!name.equals(Build.THIS.name())) {

@@ -41,13 +41,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One running node: its storage, its replicas, its port and its links, put together. A process has one; tests have
- * several. {@code loop/README.md} says which thread owns what.
+ * A running kvctl node, which wires together the storage, the replicas, the server and the peer connections. A
+ * production process runs one node; tests run several. {@code loop/README.md} describes which thread owns which state.
  */
 public final class Node {
     private static final Logger LOG = LoggerFactory.getLogger(Node.class);
 
-    /** Longest orderly stop, in ms; what is not done then is left to the next start. */
+    /**
+     * Default timeout of a graceful shutdown. Work that is unfinished by then is left to recovery at the next start.
+     */
     static final long STOP_MS = 5000;
 
     private static final int NET_PART = 5;
@@ -56,16 +58,19 @@ public final class Node {
 
     private static final long PATIENCE_MS = 5000;
 
-    /** Some milliseconds' work, so that memory is given back soon. */
+    /**
+     * Number of dropped rows that in-memory storage deletes per commit. This is a few milliseconds of work, so memory
+     * is reclaimed quickly.
+     */
     private static final int IN_MEMORY_DROP_ROWS = 4096;
 
     /**
-     * Where a node is, and who may come in.
+     * The addresses and access control settings that a node starts with.
      *
-     * @param topology that has it
-     * @param node itself, where the others look for it
-     * @param door the same where its port is opened
-     * @param access what tokens open
+     * @param topology the topology that contains the node
+     * @param node the node with its advertised address, which peers and clients connect to
+     * @param bindNode the same node with the address that its server binds to
+     * @param access the permissions that each token grants
      */
     record Site(Topology topology, Topology.Node node, Topology.Node door, Access access) {}
 
@@ -93,26 +98,27 @@ public final class Node {
     }
 
     /**
-     * Starts a node; it listens when this returns.
+     * Starts a node and returns once it is listening.
      *
-     * @param name of one of the topology's nodes
-     * @param dataDirectory its own, made if it is not there
-     * @param fatal gets what the node can't survive, once; it serves nothing any more then, and the process is to be ended
-     * @throws NodeException if the port can't be had
-     * @throws TopologyException if there is no such node
-     * @throws StorageException if the data can't be used
+     * @param name the name of a node in the topology
+     * @param dataDirectory the node's data directory, which is created if it does not exist
+     * @param onFatalError called at most once with an unrecoverable error; the node has then stopped serving, and the
+     *     process should exit
+     * @throws NodeException if the port cannot be bound
+     * @throws TopologyException if the topology has no such node
+     * @throws StorageException if the data cannot be opened
      */
     public static Node start(Topology topology, String name, Path dataDirectory, Consumer<Throwable> fatal) {
         return start(topology, name, dataDirectory, fatal, PATIENCE_MS);
     }
 
-    /** As above, with another patience for clients that stop in the middle of something. */
+    /** Starts a node with a custom timeout for clients that stall in the middle of an exchange. */
     static Node start(Topology topology, String name, Path dataDirectory, Consumer<Throwable> fatal, long patienceMs) {
         Topology.Node node = topology.node(name);
         return start(new Site(topology, node, node, access(topology, node)), dataDirectory, fatal, patienceMs);
     }
 
-    /** As above, where the node is told apart from where it listens. */
+    /** Starts a node whose bind address may differ from its advertised address. */
     static Node start(Site site, Path dataDirectory, Consumer<Throwable> fatal) {
         return start(site, dataDirectory, fatal, PATIENCE_MS);
     }
@@ -180,8 +186,8 @@ public final class Node {
     }
 
     /**
-     * The reason for a failed start, if files belong to another user: the failure itself may look like damage, and its cure would
-     * throw good data away. Null if none do.
+     * Returns an error message for a failed start if data files belong to another user, or null if none do. The message
+     * replaces the original failure, which may look like corruption and lead the user to discard good data.
      */
     static String wrongOwner(String node, Path dataDirectory, List<FileFlaw> flaws) {
         return flaws.stream()
@@ -212,7 +218,7 @@ public final class Node {
         }
     }
 
-    /** Carries a change of the faults in force to the messages on their way to other nodes, or from them. */
+    /** Applies changes in the active faults to the messages in flight to and from other nodes. */
     private record FaultyLinks(Faults faults, Peers peers, Inbox inbox) implements Faults.Links {
         @Override
         public void obey() {
@@ -242,7 +248,12 @@ public final class Node {
         }
     }
 
-    /** What the tokens open that the topology names. @throws NodeException if they can't be read */
+    /**
+     * Loads the access tokens from the directory that the topology specifies. Access is unrestricted if it specifies
+     * none.
+     *
+     * @throws NodeException if the tokens cannot be read
+     */
     static Access access(Topology topology, Topology.Node node) {
         String folder = topology.service().tokens();
         try {
@@ -299,24 +310,25 @@ public final class Node {
     }
 
     /**
-     * Orderly stop: no more requests by HTTP and RESP, no new connections, leaderships handed over where that is quick, all
-     * requests answered, storage closed.
-     * Returns after at most {@value #STOP_MS} ms. May be called again.
+     * Shuts the node down gracefully: stops accepting HTTP and RESP requests and new connections, transfers leadership
+     * where that is quick, responds to all pending requests, and closes the storage. Returns within {@value #STOP_MS}
+     * ms. This method is idempotent.
      *
-     * @return true if everything was done in time
+     * @return true if the shutdown completed in time
      */
     public boolean stop() {
         return stop(STOP_MS);
     }
 
-    /** As above, within another time: a part of it is for the connections. */
+    /** Shuts the node down gracefully within {@code timeoutMs}, part of which is reserved for closing connections. */
     synchronized boolean stop(long mostMs) {
         if (stopped) {
             return true;
         }
         stopped = true;
         long untilMs = RealClock.nowMs() + mostMs - mostMs / NET_PART;
-        server.dismissGuests(mostMs / GUESTS_PART); // The node leads until then, so it has to be reached.
+        // The node remains leader while HTTP and RESP connections drain, so it must stay reachable until then.
+        server.dismissGuests(mostMs / GUESTS_PART);
         server.stopAccepting();
         loop.stop();
         boolean ended = loop.awaitEnd(untilMs - RealClock.nowMs());
@@ -327,12 +339,12 @@ public final class Node {
         return ended;
     }
 
-    /** Answers that wait to be read by clients, in bytes. */
+    /** Returns the total size in bytes of the responses that clients have not read yet. */
     long queuedAnswerBytes() {
         return server.queuedAnswers().get();
     }
 
-    /** Connections that have not identified themselves. */
+    /** Returns the number of connections that have not identified themselves yet. */
     int strangers() {
         return server.strangers().count();
     }
@@ -344,6 +356,7 @@ public final class Node {
         netThreads
                 .shutdownGracefully(0, 500, TimeUnit.MILLISECONDS)
                 .awaitUninterruptibly(Math.max(0, untilMs - RealClock.nowMs()));
-        helper.shutdown(); // Last: until they are gone those threads give it hosts to resolve.
+        // Shut down last, because the network threads submit DNS lookups to this executor until they exit.
+        helper.shutdown();
     }
 }

@@ -7,17 +7,18 @@ import kvctl.node.topology.Topology;
 import kvctl.text.Tokens;
 
 /**
- * What a node's process is told by whoever starts it.
+ * The startup arguments of a node process.
  *
- * @param topology its file, or the text itself: that has several lines or begins with a brace
- * @param node which of its nodes this one is
- * @param data folder of the node's data, made if it is not there
- * @param log folder for {@code node.log}; null: the log goes to standard output
- * @param listen {@code HOST[:PORT]} where the port is opened; null: where the others look for it
- * @param advertise {@code HOST[:PORT]} that clients are told of this node; null: what the topology says
- * @param secrets what lets others in
- * @param launcher {@code PID:STARTMS} of a process that the node must not outlive, or null
- * @param insecure listens where other machines reach it, also without TLS and tokens
+ * @param topology the path of the topology file, or the topology text itself if it has several lines or starts with a
+ *     brace
+ * @param node the name of this node in the topology
+ * @param data the node's data directory, which is created if it does not exist
+ * @param log the directory for {@code node.log}, or null to log to standard output
+ * @param listen the {@code HOST[:PORT]} to bind to, or null to use the advertised address
+ * @param advertise the {@code HOST[:PORT]} that is advertised to clients, or null to use the address in the topology
+ * @param secrets the tokens and certificates used for authentication
+ * @param launcher the {@code PID:STARTMS} of a process that the node must not outlive, or null
+ * @param insecure whether the node may listen on an address that other machines can reach, even without TLS and tokens
  */
 public record NodeArguments(
         String topology,
@@ -31,24 +32,30 @@ public record NodeArguments(
         boolean insecure) {
 
     /**
-     * Holds where the topology names no folder for it.
+     * The tokens and certificates that a node is started with. Each directory is used only if the topology does not
+     * specify its own.
      *
-     * @param tokens folder of tokens; null: none
-     * @param certificates folder of certificates; null: none
-     * @param admin the administrator's token itself, where secrets come by the environment; empty: it is in a file
-     * @param data the same for that of data
+     * @param tokens the token directory, or null if there is none
+     * @param certificates the certificate directory, or null if there is none
+     * @param admin the admin token if secrets are passed in environment variables, or an empty string if it is in a
+     *     file
+     * @param data the data token if secrets are passed in environment variables, or an empty string if it is in a file
      */
     public record Secrets(Path tokens, Path certificates, String admin, String data) {
         public static final Secrets NONE = new Secrets(null, null, "", "");
 
-        /** Without the tokens. */
+        /** Returns a description that omits the token values. */
         @Override
         public String toString() {
             return "secrets in " + tokens + " and " + certificates;
         }
     }
 
-    /** @throws kvctl.node.topology.TopologyException if it is none, or has no such node */
+    /**
+     * Loads the topology and applies the advertised address and the secret directories to it.
+     *
+     * @throws kvctl.node.topology.TopologyException if the topology is invalid or does not contain this node
+     */
     Topology read() {
         boolean isText = topology.indexOf('\n') >= 0 || topology.startsWith("{");
         Topology read = isText ? Topology.parse("topology", topology) : Topology.read(Path.of(topology));
@@ -75,7 +82,11 @@ public record NodeArguments(
                 : otherwise.toAbsolutePath().toString();
     }
 
-    /** Where it is, and who may come in. @throws NodeException if an address is none, or a token is missing */
+    /**
+     * Resolves the node's bind address and access tokens.
+     *
+     * @throws NodeException if an address is invalid or a token is missing
+     */
     Node.Site site(Topology read) {
         Topology.Node self = read.node(node);
         Access access = Tokens.all(secrets.admin()).isEmpty()

@@ -1,6 +1,6 @@
 package kvctl.node;
 
-/** The node can't run as it was asked to. The message is one line for a user. */
+/** Thrown when a node cannot run with the given configuration or data. The message is a single line for the user. */
 public final class NodeException extends RuntimeException {
     public NodeException(String message) {
         super(message);

@@ -20,16 +20,20 @@ import java.util.Map;
 import org.slf4j.LoggerFactory;
 
 /**
- * Where a node's log lines go: to standard output, as whoever runs services expects, or to {@code node.log} in a folder, at
- * most three files of 10 MB. A thread of its own writes them; when that one can't follow, lines are lost and nobody waits
- * (HAZARDS C12).
+ * Configures a node's logging. Output goes either to standard output, as service managers expect, or to
+ * {@code node.log} in a directory, rotated over at most three files of 10 MB. A dedicated thread writes the lines. If
+ * it falls behind, lines are dropped so that callers never block (HAZARDS C12).
  */
 final class NodeLog {
     private static final int QUEUED_LINES = 1024;
 
     private NodeLog() {}
 
-    /** Replaces whatever logging was configured. @param directory null: standard output */
+    /**
+     * Configures logging, replacing any existing configuration.
+     *
+     * @param directory the log directory, or null to log to standard output
+     */
     static void open(Path directory) {
         LoggerContext context = BareLogback.context();
         context.reset();
@@ -55,7 +59,10 @@ final class NodeLog {
         context.getLogger("kvctl").setLevel(Level.INFO);
     }
 
-    /** What it meets are damaged files, and their message says all. */
+    /**
+     * Matches log events from Xodus so that their stack traces are omitted. These events report corrupt files, and the
+     * message is sufficient.
+     */
     private static final class OfXodus extends EventEvaluatorBase<ILoggingEvent> {
         @Override
         public boolean evaluate(ILoggingEvent event) {
@@ -94,7 +101,7 @@ final class NodeLog {
         return file;
     }
 
-    /** Writes what is queued, for at most a second, and closes the log. */
+    /** Flushes the queued log lines, waiting at most one second, and closes the log. */
     static void close() {
         ((LoggerContext) LoggerFactory.getILoggerFactory()).stop();
     }

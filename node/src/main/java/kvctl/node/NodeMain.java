@@ -12,42 +12,46 @@ import kvctl.storage.StorageException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A node as a process of its own: {@code kvctl node run}. */
+/** Runs a node as a standalone process. This is the implementation of {@code kvctl node run}. */
 public final class NodeMain {
-    /** Orderly end. */
+    /** Exit code after a graceful shutdown. */
     public static final int OK = 0;
 
-    /** A bug, or a disk that failed while the node ran. */
+    /** Exit code after an internal error, or a disk failure while the node was running. */
     public static final int FAILED = 1;
 
-    /** Topology, port or data directory can't be used. */
+    /** Exit code if the topology, the port or the data directory cannot be used. */
     public static final int UNUSABLE = 8;
 
     private static final long POLL_MS = 1000;
 
-    /** Who stops services kills what has not ended after ten seconds, and a slow disk needs some of them. */
+    /**
+     * Shutdown timeout after SIGTERM. Service managers kill a process that has not exited after ten seconds, and a slow
+     * disk may need several of them.
+     */
     private static final long TERM_MS = 9_000;
 
-    /** Two readers of a process's start time may round it differently. */
+    /** Tolerance for comparing process start times, because two readers may round the same start time differently. */
     private static final long START_TOLERANCE_MS = 2000;
 
     private NodeMain() {}
 
     /**
-     * Runs a node until it is told to stop by SIGTERM, or its launcher is gone. What goes wrong at the start is one line
-     * on stderr; later it is in the log.
+     * Runs a node until it receives SIGTERM or its launcher process exits. A startup failure is reported as one line on
+     * stderr; later failures are written to the log.
      *
      * @return the exit code of the process
      */
     public static int run(NodeArguments orders) {
         spareNettysStart();
-        // A container that was started anew has another address under its name.
+        // Cache DNS results only briefly, because a restarted container keeps its host name but gets a new address.
         Security.setProperty("networkaddress.cache.ttl", "2");
         Security.setProperty("networkaddress.cache.negative.ttl", "1");
         Node node;
         SystemdNotifier supervisor;
         try {
-            // Before anything refuses the start: the reason would otherwise be on stdout, too, as a second line.
+            // Configure logging before anything can fail. Otherwise the error would also be printed on stdout, as a
+            // second line.
             NodeLog.open(orders.log() == null ? null : Files.createDirectories(orders.log()));
             supervisor = SystemdNotifier.ofThisThread();
             supervisor.starting(orders.node() + " reads its data");
@@ -64,25 +68,38 @@ public final class NodeMain {
         return OK;
     }
 
-    /** For a process that runs a {@link kvctl.node.external.ProgramHost} in place of a node; its log goes to standard output. */
+    /**
+     * Initializes a process that runs a {@link kvctl.node.external.ProgramHost} instead of a node. Its log goes to
+     * standard output.
+     */
     public static void prepareForPrograms() {
         spareNettysStart();
         NodeLog.open(null);
     }
 
-    /** The logger is no constant: {@link NodeLog} has to come first, and commands that use this class need none. */
+    /**
+     * Returns the logger. It is not a static field because {@link NodeLog} must be configured first, and commands that
+     * use this class need no logger.
+     */
     private static Logger log() {
         return LoggerFactory.getLogger(NodeMain.class);
     }
 
-    /** Netty would look at all network interfaces for channel ids that nobody reads, and prepare events that nobody records. */
+    /**
+     * Speeds up Netty's initialization. By default Netty scans all network interfaces to build channel ids and
+     * registers JFR events, and kvctl uses neither.
+     */
     private static void spareNettysStart() {
         System.setProperty("io.netty.jfr.enabled", "false");
         System.setProperty("io.netty.machineId", "00:00:00:00:00:00");
         System.setProperty("io.netty.processId", "1");
     }
 
-    /** @throws NodeException if it is not safe there, or of no use to the others */
+    /**
+     * Builds the node's startup configuration and validates its bind address.
+     *
+     * @throws NodeException if listening on that address is unsafe, or the other nodes cannot reach it
+     */
     private static Node.Site site(NodeArguments orders) {
         Topology topology = orders.read();
         Node.Site site = orders.site(topology);
@@ -96,7 +113,10 @@ public final class NodeMain {
         return site;
     }
 
-    /** SIGTERM is how services are stopped: one that did as it was told has not failed. */
+    /**
+     * Stops the node from the shutdown hook. SIGTERM is the normal way to stop a service, so the process exits with
+     * code 0 if the shutdown completes in time.
+     */
     private static void endInOrder(Node node) {
         boolean inTime = node.stop(TERM_MS);
         NodeLog.close();
@@ -106,8 +126,9 @@ public final class NodeMain {
     }
 
     /**
-     * Returns when the launcher is gone; otherwise the process ends by SIGTERM, that is in the shutdown hook, or because
-     * its files are gone: the system would let it write on to what nobody will find again.
+     * Blocks until the launcher process exits. Without a launcher, the process ends only through the SIGTERM shutdown
+     * hook or a fatal error. Halts the process if its data files disappear, because the operating system would let it
+     * keep writing to files that can never be found again.
      */
     private static void waitForEnd(String launcher, Path dataDirectory) {
         Optional<ProcessHandle> process = launcher == null ? Optional.empty() : process(launcher);
@@ -125,12 +146,15 @@ public final class NodeMain {
         }
     }
 
-    /** A node that ran there before has nothing to start with. */
+    /** Returns true if a node has run with this data directory before, but its data is now missing. */
     public static boolean hasLostData(Path dataDirectory) {
         return Files.exists(BootstrapRecord.beside(dataDirectory, "origin")) && BootstrapRecord.isGone(dataDirectory);
     }
 
-    /** The process with that pid and start time, 0 for any; empty if it does not run. */
+    /**
+     * Returns the live process identified by {@code PID:STARTMS}, or an empty result if there is none. A start time of
+     * 0 matches any start time.
+     */
     static Optional<ProcessHandle> process(String launcher) {
         int colon = launcher.indexOf(':');
         long pid = Long.parseLong(launcher.substring(0, colon));
@@ -144,7 +168,10 @@ public final class NodeMain {
                                 .isPresent());
     }
 
-    /** The node can't go on: nothing is closed, the next start recovers from disk (HAZARDS R18, D8). */
+    /**
+     * Reports a fatal error and halts the process without closing the node. The next start recovers from disk (HAZARDS
+     * R18, D8).
+     */
     private static void die(Throwable cause) {
         try {
             boolean disk = cause instanceof StorageException || cause instanceof NodeException;
@@ -157,13 +184,16 @@ public final class NodeMain {
             }
             NodeLog.close();
         } finally {
-            Runtime.getRuntime().halt(FAILED); // Also if the logger fails: a node without its loop must not go on.
+            // Halt even if logging fails, because a node must not keep running without its main loop.
+            Runtime.getRuntime().halt(FAILED);
         }
     }
 
     private static int complain(NodeArguments orders, String message, Throwable cause, int code) {
         System.err.println(message);
-        if (orders.log() != null || code == FAILED) { // Whoever collects standard output has the line already.
+        if (orders.log() != null || code == FAILED) {
+            // Do not log to standard output a line that was just printed on stderr, because both streams are collected
+            // together.
             log().error("{}", message, code == FAILED ? cause : null);
         }
         NodeLog.close();

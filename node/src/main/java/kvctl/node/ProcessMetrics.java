@@ -13,8 +13,9 @@ import kvctl.node.loop.RealClock;
 import kvctl.protocol.Build;
 
 /**
- * The costs of a process beside its logs and tables, whose size the storage knows. Asking never waits for a disk: the few
- * small files are counted by a helper thread, at most once in {@value #FRESH_MS} ms. One thread asks.
+ * Collects the resource usage of a node process, except for the size of its logs and tables, which the storage reports.
+ * Reading the metrics never blocks on the disk: a background thread adds up the few remaining small files, at most once
+ * every {@value #FRESH_MS} ms. Only one thread may read the metrics.
  */
 final class ProcessMetrics {
     private static final long FRESH_MS = 1000;
@@ -31,8 +32,10 @@ final class ProcessMetrics {
     private long takenAtMs = Long.MIN_VALUE / 2;
 
     /**
-     * @param startedMs when the process started, on the clock of {@link RealClock}
-     * @param faults ids of those in force
+     * Creates the collector and takes the first measurement of the data directory.
+     *
+     * @param startedMs the start time of the process according to {@link RealClock}
+     * @param activeFaultIds supplies the ids of the active faults
      */
     ProcessMetrics(Path dataDirectory, Executor helper, long startedMs, Supplier<List<String>> faults) {
         this.faults = faults;
@@ -59,7 +62,7 @@ final class ProcessMetrics {
                     .mapToLong(ProcessMetrics::sizeOf)
                     .sum();
         } catch (IOException | UncheckedIOException e) {
-            // A file was removed while we walked: the next time will do.
+            // A file was deleted during the directory walk. The next refresh will try again.
         }
     }
 

@@ -10,8 +10,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The program that started this process as a service and named a socket on which it wants to hear how the start goes: systemd,
- * or one that speaks like it. Java can't write datagrams to sockets in the file system, so systemd's own program does.
+ * Reports startup progress and readiness to systemd, or to any service manager that sets {@code NOTIFY_SOCKET}. Java
+ * cannot send datagrams to Unix domain sockets, so the notifications are sent by running {@code systemd-notify}.
  */
 final class SystemdNotifier {
     private static final Logger LOG = LoggerFactory.getLogger(SystemdNotifier.class);
@@ -20,10 +20,13 @@ final class SystemdNotifier {
     private static final long LOOK_S = 10;
     private static final String MORE_TIME = "EXTEND_TIMEOUT_USEC=" + TimeUnit.SECONDS.toMicros(90);
 
-    /** An hour of looks: a start that is busy for longer is taken for a loop. */
+    /**
+     * Limits startup timeout extensions to one hour of progress checks. A startup that is busy for longer is assumed to
+     * be in an infinite loop.
+     */
     static final int MAX_LOOKS = 360;
 
-    /** Null: no supervisor listens. */
+    /** Sends a notification to the service manager, or is null if no service manager is listening. */
     private final BiConsumer<String, String> tell;
 
     private final LongSupplier work;
@@ -32,15 +35,20 @@ final class SystemdNotifier {
     private int looks;
 
     /**
-     * @param tell takes a word for {@value #PROGRAM} and a status
-     * @param work changes while the start makes progress
+     * Creates a notifier with a custom sender and progress indicator.
+     *
+     * @param sender accepts an argument for {@value #PROGRAM} and a status text
+     * @param progress returns a value that keeps changing while startup makes progress
      */
     SystemdNotifier(BiConsumer<String, String> tell, LongSupplier work) {
         this.tell = tell;
         this.work = work;
     }
 
-    /** The supervisor of a node that the calling thread is about to start. A thread that hangs on a disk uses no processor. */
+    /**
+     * Creates a notifier for a node that the calling thread is about to start. Progress is measured by that thread's
+     * CPU time, which does not advance while the thread hangs on a disk.
+     */
     static SystemdNotifier ofThisThread() {
         long thread = Thread.currentThread().getId();
         return new SystemdNotifier(
@@ -49,10 +57,10 @@ final class SystemdNotifier {
     }
 
     /**
-     * Asks for more time until {@link #ready}. systemd would kill a node that reads its data for more than 90 seconds, and
-     * again at each restart.
+     * Keeps extending the startup timeout until {@link #ready} is called. Otherwise systemd would kill a node that
+     * takes more than 90 seconds to load its data, and would do so again on every restart.
      *
-     * @param status one line for people
+     * @param status a one-line, human-readable status
      */
     void starting(String status) {
         if (tell == null) {
@@ -74,7 +82,7 @@ final class SystemdNotifier {
         }
     }
 
-    /** Asks for more time if the start has made progress since the last look. */
+    /** Asks systemd to extend the startup timeout if startup has made progress since the previous check. */
     synchronized void look(String status) {
         long now = work.getAsLong();
         if (started.getCount() > 0 && looks++ < MAX_LOOKS && now != workSeen) {
@@ -83,7 +91,11 @@ final class SystemdNotifier {
         workSeen = now;
     }
 
-    /** @param status one line for people */
+    /**
+     * Notifies the service manager that the node is ready.
+     *
+     * @param status a one-line, human-readable status
+     */
     synchronized void ready(String status) {
         started.countDown();
         if (tell != null) {

@@ -10,25 +10,26 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * The lowest version that a cluster hands out after a restore (HAZARDS T6).
+ * Computes and stores the version floor, which is the lowest key version that a cluster assigns after a restore
+ * (HAZARDS T6).
  *
- * <p>The versions that were handed out after a backup or checkpoint may be lost with their cluster, so the floor comes from the clock:
- * it is the number of microseconds since 2020. A shard takes fewer than a million versions per second, so its counter never overtakes
- * the clock, and every restore has a higher floor than all versions before it. Floors have 15 digits until 2051 and are refused above
- * 2^52, so versions stay exact as JavaScript numbers.
+ * <p>Versions assigned after a backup or checkpoint may be lost with their cluster, so the floor is derived from the
+ * clock: it is the number of microseconds since 2020. A shard assigns fewer than a million versions per second, so its
+ * counter never overtakes the clock, and the floor of every restore is higher than all earlier versions. Floors have 15
+ * digits until 2051 and are rejected above 2^52, so versions stay exact as JavaScript numbers.
  *
- * <p>A checkpoint restore writes the floor into a file next to each node's data, which the node reads when it starts.
+ * <p>A checkpoint restore writes the floor to a file next to each node's data, which the node reads when it starts.
  */
 public final class VersionFloor {
     private static final long EPOCH_MS = Instant.parse("2020-01-01T00:00:00Z").toEpochMilli();
 
-    /** The step if the clock is behind versions that are known to have been used. */
+    /** The amount added to the highest known version to get the new floor when the clock is behind that version. */
     private static final long STEP_WITHOUT_CLOCK = 1_000_000_000;
 
     private VersionFloor() {}
 
     /**
-     * Returns the floor for a restore at the given time.
+     * Returns the version floor for a restore at the given time.
      *
      * @param knownVersion the highest version or floor that is known to have been used
      * @throws UserException if the clock is more than a century ahead
@@ -45,12 +46,12 @@ public final class VersionFloor {
         return clockFloor > knownVersion ? clockFloor : knownVersion + STEP_WITHOUT_CLOCK;
     }
 
-    /** Returns the file that holds a node's floor as a decimal number. */
+    /** Returns the file that holds a node's version floor as a decimal number. */
     public static Path file(Path dataDirectory) {
         return BootstrapRecord.beside(dataDirectory, "version-floor");
     }
 
-    /** Returns a node's floor, or 0 if it was never restored from a checkpoint. */
+    /** Returns a node's version floor, or 0 if the node was never restored from a checkpoint. */
     public static long read(Path dataDirectory) throws IOException {
         Path file = file(dataDirectory);
         if (Files.notExists(file)) {

@@ -1,5 +1,6 @@
 /**
- * How a node starts and stops. {@link kvctl.node.NodeMain} is the process, {@link kvctl.node.Node} puts the parts together;
- * each part is a package below this one, and none of them knows it. The module's README.md follows a request through them.
+ * Node startup and shutdown. {@link kvctl.node.NodeMain} is the entry point of the process, and {@link kvctl.node.Node}
+ * wires the components together. Each component lives in a subpackage, and no subpackage depends on this one. The
+ * module's README.md traces a request through the components.
  */
 package kvctl.node;

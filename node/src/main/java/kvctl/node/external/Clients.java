@@ -10,14 +10,21 @@ import java.util.Map;
 import java.util.function.BiConsumer;
 
 /**
- * The clients {@code c1}, {@code c2}, ... as programs see them. Each has one request under way, as in Maelstrom, and no two
- * requests of a cluster have the same {@code msg_id}. For the stage's thread.
+ * Tracks the requests of the virtual Maelstrom clients {@code c1}, {@code c2}, ... that external programs see. As in
+ * Maelstrom, each client has at most one request in flight. Every {@code msg_id} is unique within a cluster. Confined
+ * to the program host's thread.
  */
 final class Clients {
-    /** So many requests are known when they are over: faults and programs repeat replies, and some come late. */
+    /**
+     * Number of finished requests to remember, because replies can arrive late or be duplicated by faults and programs.
+     */
     private static final int REMEMBERED = 1 << 16;
 
-    /** @param reply gets the message and its body; null for both when the time is over */
+    /**
+     * A client request that is waiting for its reply.
+     *
+     * @param callback receives the reply and its parsed body, or null for both if the request times out or is abandoned
+     */
     private record Asked(int client, long deadlineMs, BiConsumer<MaelstromMessage, JsonNode> reply) {}
 
     private final Map<Long, Asked> open = new HashMap<>();
@@ -25,7 +32,11 @@ final class Clients {
     private final BitSet busy = new BitSet();
     private long forgottenId;
 
-    /** The message that is to be sent. @param reply see {@link Asked} */
+    /**
+     * Registers a request with the first idle client and returns the message to send.
+     *
+     * @param callback receives the reply as described in {@link Asked}
+     */
     MaelstromMessage ask(
             long id, String node, ObjectNode body, long deadlineMs, BiConsumer<MaelstromMessage, JsonNode> reply) {
         int client = busy.nextClearBit(1);
@@ -34,7 +45,11 @@ final class Clients {
         return MaelstromMessage.of("c" + client, node, body.put("msg_id", id));
     }
 
-    /** @return what is wrong with it, as the end of a sentence; null if nothing is */
+    /**
+     * Matches a reply to its request and completes the request. Duplicate and late replies are ignored.
+     *
+     * @return a phrase that explains why the reply is invalid, to be appended to a sentence, or null if it is valid
+     */
     String replied(MaelstromMessage reply) {
         JsonNode body = reply.tree();
         if (!body.path("in_reply_to").isIntegralNumber()) {
@@ -54,7 +69,7 @@ final class Clients {
         return null;
     }
 
-    /** Ends the requests whose time is over. */
+    /** Abandons all requests whose deadline has passed. */
     void expire(long nowMs) {
         List<Long> late = open.keySet().stream()
                 .filter(id -> open.get(id).deadlineMs <= nowMs)
@@ -62,7 +77,7 @@ final class Clients {
         late.forEach(this::giveUp);
     }
 
-    /** Ends a request, unless it is over. */
+    /** Completes a request without a reply. Does nothing if the request has already finished. */
     void giveUp(long id) {
         if (open.containsKey(id)) {
             end(id).reply.accept(null, null);
@@ -81,7 +96,10 @@ final class Clients {
         return asked;
     }
 
-    /** No id below this one is known to be wrong: an earlier stage gave it, and a program may still have it in its log. */
+    /**
+     * Accepts replies to all ids up to {@code id} without reporting an error. An earlier program host issued those ids,
+     * and a program may still have them in its log.
+     */
     void beginAt(long id) {
         forgottenId = id;
     }

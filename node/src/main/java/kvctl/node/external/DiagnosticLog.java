@@ -8,11 +8,14 @@ import java.util.List;
 import java.util.stream.Collectors;
 import kvctl.text.AtomicFile;
 
-/** Keeps the file that {@link ProgramDiagnostic#read} reads. For the stage's thread. */
+/** Writes the diagnostics file that {@link ProgramDiagnostic#read} reads. Confined to the program host's thread. */
 final class DiagnosticLog {
     private static final int KEPT = 100;
 
-    /** A program that makes a mistake makes it with every message. */
+    /**
+     * Interval in which repeated diagnostics are suppressed, because a buggy program tends to repeat its mistake in
+     * every message.
+     */
     private static final long AGAIN_MS = 5_000;
 
     private final Path file;
@@ -23,7 +26,11 @@ final class DiagnosticLog {
         Files.deleteIfExists(file);
     }
 
-    /** @return false if one of its kind was just made of that node, so that it is left out */
+    /**
+     * Adds a diagnostic and rewrites the file.
+     *
+     * @return false if the diagnostic was suppressed because the node recently had one of the same kind
+     */
     boolean add(ProgramDiagnostic remark) {
         for (ProgramDiagnostic before : kept) {
             if (before.kind() == remark.kind()
@@ -41,7 +48,7 @@ final class DiagnosticLog {
             AtomicFile.replace(
                     file, kept.stream().map(each -> each.line() + "\n").collect(Collectors.joining()));
         } catch (IOException e) {
-            System.err.println(remark.told() + " (" + e + ")"); // The stage's own output has it then.
+            System.err.println(remark.told() + " (" + e + ")"); // Fall back to the program host's own stderr.
         }
         return true;
     }

@@ -12,8 +12,9 @@ import kvctl.protocol.Response.Code;
 import kvctl.text.Bytes;
 
 /**
- * kvctl's requests as those of Maelstrom's workload {@code lin-kv}, and its replies as kvctl's answers. Keys and values that are
- * whole numbers become JSON numbers, as programs with types expect them; all others become strings.
+ * Translates kvctl requests into requests of Maelstrom's {@code lin-kv} workload, and {@code lin-kv} replies into kvctl
+ * responses. Keys and values that are integers become JSON numbers, as statically typed programs expect; all others
+ * become strings.
  */
 final class LinKv {
     static final int NOT_SUPPORTED = 10;
@@ -27,12 +28,17 @@ final class LinKv {
     private static final int KEY_EXISTS = 21;
     private static final int CONFLICT = 30;
 
-    /** JavaScript has no more digits. */
+    /** Matches canonical integers of at most 15 digits, which JavaScript numbers can represent exactly. */
     private static final Pattern NUMBER = Pattern.compile("0|-?[1-9][0-9]{0,14}");
 
     private LinKv() {}
 
-    /** @throws MaelstromMessage.Malformed with a sentence, if the protocol has no such request */
+    /**
+     * Converts a kvctl request to the body of a Maelstrom message.
+     *
+     * @throws MaelstromMessage.Malformed if {@code lin-kv} cannot express the request; the exception message is a full
+     *     sentence for the user
+     */
     static ObjectNode body(Request request) throws MaelstromMessage.Malformed {
         if (request instanceof Request.Get get) {
             return MaelstromMessage.body("read").set("key", json(get.key()));
@@ -68,7 +74,11 @@ final class LinKv {
                 : JsonNodeFactory.instance.textNode(text);
     }
 
-    /** Null if that is no reply to such a request. @param asked type of the request's body */
+    /**
+     * Converts a Maelstrom reply to a kvctl response, or returns null if the reply does not match the request.
+     *
+     * @param requestType the {@code type} field of the request's body
+     */
     static Response response(Request request, String asked, MaelstromMessage reply, JsonNode body) {
         if (request instanceof Request.Send) {
             return value(reply.body());
@@ -103,7 +113,7 @@ final class LinKv {
             case UNAVAILABLE -> Code.NOT_LEADER;
             case NO_SUCH_NODE, ABORT, CONFLICT -> Code.BUSY;
             case NOT_SUPPORTED, MALFORMED, NO_SUCH_KEY, KEY_EXISTS, PRECONDITION_FAILED -> Code.BAD_REQUEST;
-            default -> Code.LOST_LEADERSHIP; // It may have happened.
+            default -> Code.LOST_LEADERSHIP; // The outcome is unknown: the operation may have taken effect.
         };
         return Answers.refused(refusal, text);
     }

@@ -5,15 +5,15 @@ import java.util.regex.Pattern;
 import kvctl.text.Bytes;
 
 /**
- * A message between programs, or between one and a client, and what came of it. Its texts are the program's: whoever shows them
- * has to escape them.
+ * An entry in the message log: a message between external programs, or between a program and a client, together with
+ * its delivery outcome. The strings come from the program, so they must be escaped before they are displayed.
  *
- * @param number counts the messages of a cluster. One that is {@link Fate#HELD} is logged again when it arrives or is lost, and
- *     one that a fault duplicates arrives several times
- * @param sentUs microseconds since 1970
- * @param loggedUs when it met its fate
- * @param from node, client ({@code c1}) or service ({@code lin-kv}) that sent it
- * @param body JSON, cut after {@value #BODY_CHARS} characters
+ * @param number the sequence number of the message within the cluster. A {@link Fate#HELD} message is logged again when
+ *     it is delivered or lost, and a message that a fault duplicates is delivered several times
+ * @param sentUs the send time in microseconds since the epoch
+ * @param loggedUs the time of the outcome in microseconds since the epoch
+ * @param from the sender: a node, a client ({@code c1}) or a service ({@code lin-kv})
+ * @param body the JSON body, truncated after {@value #BODY_CHARS} characters
  */
 public record LoggedMessage(
         long number, long sentUs, long loggedUs, String from, String to, String type, Fate fate, String body) {
@@ -25,15 +25,15 @@ public record LoggedMessage(
 
     /** The outcome of sending a message. */
     public enum Fate {
-        /** The receiver can read it; one that is paused does so later. */
+        /** The message was delivered to the receiver's input. A paused receiver reads it after it resumes. */
         ARRIVED,
-        /** A fault delays it. */
+        /** The message is being delayed by a fault. */
         HELD,
-        /** Its link was cut. */
+        /** The message was lost because its link was cut. */
         CUT,
-        /** A fault dropped it, or there was no room for it. */
+        /** The message was dropped by a fault or because a buffer was full. */
         DROPPED,
-        /** The receiver does not run, or does not exist. */
+        /** The message was not delivered because the receiver is not running or does not exist. */
         UNHEARD;
 
         private final String word = name().toLowerCase(Locale.ROOT);
@@ -43,30 +43,33 @@ public record LoggedMessage(
         }
     }
 
-    /** The name is that of a client. */
+    /** Returns true if the name is that of a Maelstrom client, such as {@code c1}. */
     public static boolean isClient(String name) {
         return CLIENT.matcher(name).matches();
     }
 
-    /** A line of the log, with its end: the fields with tabs between them. */
+    /** Formats this message as a log line with tab-separated fields and a trailing newline. */
     String line() {
         return number + "\t" + sentUs + "\t" + loggedUs + "\t" + cut(from, WORD_CHARS) + "\t" + cut(to, WORD_CHARS)
                 + "\t" + cut(type, WORD_CHARS) + "\t" + fate.word + "\t" + cut(body, BODY_CHARS) + "\n";
     }
 
-    /** The beginning of a program's text, on one line and without tabs. */
+    /**
+     * Truncates text from a program to {@code maxChars} characters plus an ellipsis, and replaces tabs and line breaks
+     * with spaces.
+     */
     static String cut(String text, int most) {
         boolean splitsPair = text.length() > most && Character.isHighSurrogate(text.charAt(most - 1));
         String begin = text.length() <= most ? text : text.substring(0, splitsPair ? most - 1 : most) + "...";
         return begin.replace('\t', ' ').replace('\n', ' ').replace('\r', ' ');
     }
 
-    /** The beginning of a program's text, safe to print. */
+    /** Truncates text from a program and escapes it so that it is safe to print. */
     public static String shown(String text, int most) {
         return Bytes.shown(Bytes.of(cut(text, most)), false);
     }
 
-    /** Reads a line of the log, without its end; null if it is damaged. */
+    /** Parses a log line that has no trailing newline. Returns null if the line is corrupt. */
     public static LoggedMessage parse(String line) {
         String[] fields = line.split("\t", FIELDS);
         try {

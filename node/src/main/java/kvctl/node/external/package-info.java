@@ -1,5 +1,5 @@
 /**
- * Somebody's own program as a cluster: {@link kvctl.node.external.ProgramHost} carries the messages between its nodes, and gives
- * each of them a port that speaks kvctl's protocol.
+ * Runs an external program as a cluster. {@link kvctl.node.external.ProgramHost} routes the messages between the
+ * program's nodes and gives each node a port that serves the kvctl protocol.
  */
 package kvctl.node.external;
