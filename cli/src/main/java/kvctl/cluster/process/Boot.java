@@ -30,7 +30,7 @@ import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/** Starts nodes, all at once, and waits until they are of use. */
+/** Starts local nodes in parallel and waits until they are ready to serve requests. */
 public final class Boot {
     private static final long STEP_MS = 25;
     private static final int ASK_MS = 300;
@@ -38,18 +38,21 @@ public final class Boot {
     private static final int TAIL_LINES = 10;
     private static final long VERDICT_MS = 10_000;
 
-    /** A program that elects no leader is left running, so that its author can see why. */
+    /**
+     * How long to wait for an external program to elect a leader. A program that elects none is left running, so that
+     * its author can find out why.
+     */
     private static final long PROGRAM_ELECTION_MS = 3_000;
 
-    /** Is told how far a start is. */
+    /** Receives progress reports while nodes start. */
     public interface Progress {
-        /** Since the start began. */
+        /** Returns the time since the startup began, in milliseconds. */
         long elapsedMs();
 
-        /** What a node or a group has come to; may be said again. */
+        /** Reports that a node or group has reached a startup step. The same step may be reported more than once. */
         void say(String who, String step);
 
-        /** Something that is no step. */
+        /** Reports a message that is not a startup step, such as a log line of a failed node. */
         void tell(String text);
     }
 
@@ -62,13 +65,16 @@ public final class Boot {
     private final Topology topology;
     private int groups;
 
-    /** When all nodes answered for the first time; negative: they have not yet. */
+    /** The elapsed time at which all started nodes had first responded, or a negative value if they have not yet. */
     private long answeredMs = -1;
 
     private List<String> obstacles = List.of();
     private UserException lack;
 
-    /** Faults that were told, and the ids by node that they were asked for because of. */
+    /**
+     * The cached details of the active faults. They are valid as long as the nodes report the fault ids in
+     * {@code faultIdsByNode}.
+     */
     private List<FaultStatus> faults = List.of();
 
     private Map<Integer, List<String>> enforced = Map.of();
@@ -81,12 +87,15 @@ public final class Boot {
         this.progress = progress;
     }
 
-    /** What {@link #start} started, by node. */
+    /** Returns the processes that {@link #start} launched, by node. */
     public Map<Topology.Node, Started> processes() {
         return processes;
     }
 
-    /** How many groups the cluster has besides the controller: as the nodes said, once they were waited for. */
+    /**
+     * Returns the number of groups, excluding the controller. After waiting for the nodes, this is the number that they
+     * reported rather than the one in the topology.
+     */
     public int groups() {
         return groups;
     }
@@ -102,31 +111,37 @@ public final class Boot {
         }
     }
 
-    /** Why a leader is missing that was not waited for, in some words each. */
+    /** Returns short descriptions of what prevents a leader election, if the wait for leaders was abandoned. */
     public List<String> obstacles() {
         return obstacles;
     }
 
-    /** What is missing because of them, although all started nodes answer; null if nothing is. */
+    /**
+     * Returns the error to report if all started nodes respond but {@link #obstacles} leave a group without a reachable
+     * leader. Returns null otherwise.
+     */
     public UserException lack() {
         return lack;
     }
 
     /**
-     * Waits until each started node answers, and all its groups have leaders that it follows. Which groups there are is
-     * what the nodes say: some may have joined or left since the topology was written. A leader that can't come, since
-     * too few nodes are there or a fault is in force, is waited for as long as an election takes.
+     * Waits until every started node responds and follows a leader in each of its groups. The set of groups is taken
+     * from the nodes, because groups may have joined or left since the topology was written. If a group cannot get a
+     * leader because too few nodes are running or a fault is active, the wait ends after one election timeout.
      *
-     * @param cancelled asked between two looks; true ends the waiting
-     * @return false if it was cancelled
-     * @throws UserException if a started node ends, or does not answer in time; or if a leader has not come by then and nothing says
-     *     why
+     * @param cancelled checked between polls; the wait ends when it returns true
+     * @return false if the wait was cancelled
+     * @throws UserException if a started node exits or does not respond in time, or if a group still has no leader at
+     *     the timeout and the cause is unknown
      */
     public boolean await(long waitMs, BooleanSupplier cancelled) throws IOException {
         return await(survey -> isOver(survey, waitMs), waitMs, cancelled);
     }
 
-    /** Waits until each started node answers, whether it finds the others or not; the rest is as above. */
+    /**
+     * Waits until every started node responds, whether or not it has found its peers. Cancellation and node failures
+     * are handled as in {@link #awaitReady}.
+     */
     public boolean awaitAnswers(long waitMs, BooleanSupplier cancelled) throws IOException {
         return await(survey -> silent(survey).isEmpty(), waitMs, cancelled);
     }
@@ -154,7 +169,10 @@ public final class Boot {
                 && !cancelled.getAsBoolean();
     }
 
-    /** By then the stage has said why a program does not answer, which is of more use than that it does not. */
+    /**
+     * Returns how long the program host may need to diagnose an unresponsive external program, or 0 for ordinary nodes.
+     * The wait lasts at least this long, because the diagnosis is more useful than a plain timeout.
+     */
     private long verdictMs() {
         return topology.program() == null ? 0 : topology.program().startMs() + VERDICT_MS;
     }
@@ -169,7 +187,10 @@ public final class Boot {
                 .toList();
     }
 
-    /** All started nodes answer, and what is missing does not come, or not in time. */
+    /**
+     * Returns true if the wait can end: all started nodes respond, and each of their groups either has a leader or
+     * cannot get one in time.
+     */
     private boolean isOver(Survey survey, long waitMs) {
         ShardMap map = survey.mapOr(topology);
         groups = map.dataGroups().size();
@@ -223,7 +244,10 @@ public final class Boot {
                 .orElse(0);
     }
 
-    /** The faults that nodes say they enforce; asked again when they are others. */
+    /**
+     * Returns the faults that the nodes enforce. The details are cached and fetched again only when the reported fault
+     * ids change.
+     */
     private List<FaultStatus> faults(Survey survey) {
         Map<Integer, List<String>> found = new TreeMap<>();
         survey.answers().values().stream()
@@ -247,7 +271,7 @@ public final class Boot {
                 told.addAll(((Response.FaultsReply) response).faults());
             }
         } catch (KvException e) {
-            return told; // Who does not say it now is asked again.
+            return told; // Do not cache a partial result, so that the next poll retries.
         }
         enforced = found;
         faults = told;
@@ -273,7 +297,10 @@ public final class Boot {
         }
     }
 
-    /** A node that refuses to start says why in one line; that line is the error. Else its last lines are shown. */
+    /**
+     * Creates the error for a node that exited during startup. A node that refuses to start prints the reason as a
+     * single line, which becomes the error message. Otherwise the last lines of its output are shown.
+     */
     private UserException ended(String node, int exitCode, LogTail out) throws IOException {
         List<String> said = out.more();
         if (topology.program() != null && !said.isEmpty()) {
@@ -297,7 +324,11 @@ public final class Boot {
                 "kvctl cluster logs " + node + " -c " + dir.name());
     }
 
-    /** A command that starts all nodes stops them all when one can't; null if no group can do without it. */
+    /**
+     * Returns a hint on how to start the other nodes without the failed one, because a command that starts all nodes
+     * stops them all if one fails. Returns null if only some nodes were being started, or if no group has a majority
+     * without the node.
+     */
     private String without(String node) {
         List<String> others = topology.present().stream()
                 .map(Topology.Node::name)
@@ -318,7 +349,11 @@ public final class Boot {
         return "Cluster '" + dir.name() + "' is not ready after " + Durations.text(waitedMs) + ": ";
     }
 
-    /** @param whose a name and a blank; nothing: those of all */
+    /**
+     * Returns a hint that suggests reading the logs or waiting longer.
+     *
+     * @param nodeArg a node name followed by a space, or an empty string for the logs of all nodes
+     */
     private String logs(String whose) {
         return "kvctl cluster logs " + whose + "-c " + dir.name() + " may show why; --wait 5m waits longer";
     }

@@ -33,32 +33,39 @@ import kvctl.protocol.Hello;
 import kvctl.protocol.NodeStatus;
 
 /**
- * Archives of loaded classes (CDS), for nodes, for commands, and for the verbs that read or write one key: a Java
- * machine that maps one starts with about half the work, and several share its pages. Made for one jar and one Java
- * version; anything else ignores them.
+ * Builds and locates the class data sharing (CDS) archives that speed up JVM startup: one for nodes, one for commands
+ * in general, and one for commands that read or write a single key. A JVM that maps an archive starts with about half
+ * the work, and several JVMs share its pages. An archive is valid only for the jar and Java version that it was built
+ * with and is ignored otherwise.
  *
- * <p>They lie in CACHE/kvctl/PATH-OF-THE-JAR/{node,command,data}-JAVA.jsa, so that the shell script before the jar
- * finds its own without asking a Java machine. Only one that is newer than the jar is used: a machine that is given an
- * archive that does not fit starts slower than one that is given none.
+ * <p>The archives are stored as CACHE/kvctl/PATH-OF-THE-JAR/{node,command,data}-JAVA.jsa, so that the launcher script
+ * prepended to the jar can find them without starting a JVM. An archive is used only if it is newer than the jar,
+ * because a JVM starts more slowly with a mismatched archive than with none.
  */
 public final class CdsArchive {
     private static final long STEP_MS = 25;
     private static final long NODE_READY_MS = 60_000;
     private static final long CHILD_MS = 120_000;
 
-    /** From this version on a machine can take classes from an archive as they are once they were linked. */
+    /** The first Java version that can load classes from an archive in an already linked state. */
     private static final int LINKS = 24;
 
-    /** The machines that list classes end before the second compiler is of use. */
+    /** Disables the C2 compiler, because the JVMs that record class lists exit before it would pay off. */
     private static final String QUICK = "-XX:TieredStopAtLevel=1";
 
-    /** Ctrl-C in the terminal is not meant for it. */
+    /** Runs the background build at the lowest priority and makes it ignore terminal signals such as Ctrl-C. */
     private static final String BESIDE = "trap '' INT HUP TSTP; exec nice -n 19 \"$@\"";
 
-    /** One of each command that needs no parser, and at the end a key that is missing. The shell script knows them, too. */
+    /**
+     * One example of each command that runs without the full command-line parser, followed by a read of a missing key.
+     * The launcher script recognizes the same commands.
+     */
     public static final List<String> PLAIN = List.of("put a 1", "append a 2", "get a", "delete a", "get a");
 
-    /** The first node lists its classes; the second is there so that those of links and elections are among them. */
+    /**
+     * The topology of the temporary cluster. The first node records the classes that it loads; the second ensures that
+     * these include the classes for peer connections and elections.
+     */
     private static final String TOPOLOGY = """
             cluster: setup
             nodes: { n1: { port: %d }, n2: { port: %d } }
@@ -86,7 +93,10 @@ public final class CdsArchive {
         return file("command");
     }
 
-    /** For {@link #PLAIN} commands alone: what it holds is taken in at every start, needed or not. */
+    /**
+     * Returns the archive for the {@link #FAST_PATH_COMMANDS}. It contains only their classes, because everything in it
+     * is loaded at each start, whether needed or not.
+     */
     public Path data() {
         return file("data");
     }
@@ -95,12 +105,12 @@ public final class CdsArchive {
         return dir.resolve(kind + "-" + System.getProperty("java.version") + ".jsa");
     }
 
-    /** The option that makes a node's machine use its archive, if there is one that fits. */
+    /** Returns the JVM option that makes a node use its archive, or empty if there is no up-to-date archive. */
     public Optional<String> nodeFlag() {
         return isNewer(node()) ? Optional.of("-XX:SharedArchiveFile=" + node()) : Optional.empty();
     }
 
-    /** All three are there, and were made for this jar. */
+    /** Returns true if all three archives exist and are newer than the jar. */
     public boolean isComplete() {
         return isNewer(data()) && isNewer(command()) && isNewer(node());
     }
@@ -114,10 +124,11 @@ public final class CdsArchive {
     }
 
     /**
-     * Has them made by a process of its own that gives way to all others, unless they are there or that was tried
-     * before. Nobody waits for it, and nobody hears of it if it fails: it only saves time.
+     * Builds the archives in a low-priority background process, unless they exist or a build was already attempted for
+     * this jar. The build is not awaited and its failure is not reported, because the archives are only an
+     * optimization.
      *
-     * @return whether it was started
+     * @return whether a build was started
      */
     public boolean buildLater() {
         Path tried = dir.resolve("tried-" + System.getProperty("java.version"));
@@ -127,7 +138,7 @@ public final class CdsArchive {
         try {
             ClusterDir.createDirectories(dir);
             Files.deleteIfExists(tried);
-            Files.createFile(tried); // Of several that come here at the same time one goes on.
+            Files.createFile(tried); // If several commands race here, only one succeeds.
             List<String> words = new ArrayList<>(List.of("/bin/sh", "-c", BESIDE, "sh"));
             words.addAll(List.of(java(), "-jar", jar.toString(), "setup"));
             new ProcessBuilder(words)
@@ -143,7 +154,9 @@ public final class CdsArchive {
     }
 
     /**
-     * Makes them, by running a cluster of two nodes for a moment and talking to it. @throws IOException with one line
+     * Builds the archives by briefly running a two-node cluster and sending requests to it.
+     *
+     * @throws IOException if the build fails; the message is a single line
      */
     public void build() throws IOException {
         Path temp = Files.createTempDirectory("kvctl-setup");
@@ -153,7 +166,7 @@ public final class CdsArchive {
             Path dataList = temp.resolve("data.list");
             listClasses(temp, nodeList, commandList, dataList);
             dump(nodeList, node(), temp, "-XX:+UseSerialGC");
-            // With this collector alone an archive gets objects, too, which commands can use.
+            // Only with G1 does an archive also include heap objects, which commands can use.
             dump(commandList, command(), temp, "-XX:+UseG1GC", "-Xmx128m");
             String link = Runtime.version().feature() < LINKS ? "-Xshare:dump" : "-XX:+AOTClassLinking";
             dump(dataList, data(), temp, "-XX:+UseG1GC", "-Xmx128m", link);
@@ -181,7 +194,7 @@ public final class CdsArchive {
             for (String line : PLAIN) {
                 listCommand(temp, dataList, line.split(" "));
                 for (String each : Files.readAllLines(dataList)) {
-                    classes.add(each.replaceFirst(" id: \\d+$", "")); // Numbers are of that one list.
+                    classes.add(each.replaceFirst(" id: \\d+$", "")); // Class ids are valid only within one list.
                 }
             }
             Files.write(dataList, classes);
@@ -205,7 +218,10 @@ public final class CdsArchive {
         return java(temp, words);
     }
 
-    /** Writes down which classes a command needs that finds its cluster as commands do; it may also find nothing. */
+    /**
+     * Runs a command that locates its cluster in the normal way and records the classes that it loads. The exit code is
+     * ignored, because a lookup may find nothing.
+     */
     private void listCommand(Path temp, Path list, String... command) throws IOException {
         List<String> words = new ArrayList<>(List.of("-XX:DumpLoadedClassList=" + list, "-XX:+UseSerialGC", QUICK));
         words.addAll(List.of("-cp", jar.toString(), mainClass()));
@@ -213,7 +229,7 @@ public final class CdsArchive {
         await(java(temp, words));
     }
 
-    /** What starts the jar, by its own word. */
+    /** Returns the main class named in the jar's manifest. */
     private String mainClass() throws IOException {
         try (JarFile open = new JarFile(jar.toFile())) {
             return open.getManifest().getMainAttributes().getValue(Attributes.Name.MAIN_CLASS);
@@ -225,7 +241,8 @@ public final class CdsArchive {
     }
 
     /**
-     * Asks the node by HTTP or as a client of Redis: the first client that does so should not wait for classes either.
+     * Sends a raw HTTP or RESP request to the node, so that the classes for these protocols are archived and the first
+     * such client does not wait for them to load.
      */
     private static void say(int port, String request) throws IOException {
         try (Socket socket = new Socket(Topology.DEFAULT_HOST, port)) {
@@ -260,14 +277,14 @@ public final class CdsArchive {
                     .status();
             return !status.replicas().isEmpty() && ClusterView.unready(status) == null;
         } catch (IOException e) {
-            return false; // Not yet.
+            return false; // The node is not listening yet.
         }
     }
 
-    /** An archive appears as a whole or not at all. */
+    /** Creates an archive from a class list and moves it into place atomically. */
     private void dump(Path classList, Path archive, Path temp, String... options) throws IOException {
         ClusterDir.createDirectories(archive.getParent());
-        // Two that make one at the same time must not write into the same file.
+        // Include the pid, so that concurrent builds do not write to the same file.
         Path made = archive.resolveSibling(
                 archive.getFileName() + "." + ProcessHandle.current().pid());
         List<String> words = new ArrayList<>(List.of(options));

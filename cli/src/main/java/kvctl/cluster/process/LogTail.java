@@ -8,7 +8,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Reads a log file from its end, and what is added to it later. Survives that the file is rolled over. One thread. */
+/**
+ * Reads the last lines of a log file and then follows the lines appended to it, like {@code tail -F}. Handles log
+ * rotation. Not thread-safe.
+ */
 public final class LogTail {
     private static final int BLOCK_BYTES = 16 << 10;
     private static final int MAX_READ_BYTES = 1 << 20;
@@ -22,9 +25,9 @@ public final class LogTail {
     }
 
     /**
-     * The last whole lines of the file; later calls of {@link #more} go on behind them.
+     * Reads the last complete lines of the file. Later calls to {@link #readNewLines} continue after them.
      *
-     * @return at most {@code count}, none if there is no file
+     * @return at most {@code count} lines, or an empty list if the file does not exist
      */
     public List<String> last(int count) throws IOException {
         if (!Files.exists(file)) {
@@ -36,7 +39,7 @@ public final class LogTail {
             long from = end;
             int breaks = 0;
             byte[] block = new byte[BLOCK_BYTES];
-            // One line break more than lines: the one before the first of them.
+            // Look for count + 1 line breaks, including the one before the first line to return.
             while (from > 0 && breaks <= count && end - from < MAX_READ_BYTES) {
                 int length = (int) Math.min(BLOCK_BYTES, from);
                 from -= length;
@@ -52,13 +55,13 @@ public final class LogTail {
         }
     }
 
-    /** From now on only what is added. */
+    /** Skips the file's current content, so that only lines appended from now on are read. */
     public void skipToEnd() throws IOException {
         at = Files.exists(file) ? Files.size(file) : 0;
         identity = identity();
     }
 
-    /** Whole lines that were added since. */
+    /** Returns the complete lines that have been appended since the last read. */
     public List<String> more() throws IOException {
         if (!Files.exists(file)) {
             return List.of();
@@ -93,7 +96,7 @@ public final class LogTail {
         while (whole > 0 && bytes[whole - 1] != '\n') {
             whole--;
         }
-        // A line that is longer than what is read at once is cut rather than waited for.
+        // A line longer than the read limit is returned in parts, without waiting for its line break.
         int used = whole == 0 && length == MAX_READ_BYTES ? length : whole;
         at += used;
         if (used > 0) {

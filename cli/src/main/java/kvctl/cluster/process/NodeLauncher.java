@@ -16,17 +16,22 @@ import kvctl.node.topology.Topology;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/** Starts node processes of one cluster: which command line, whose signals, which files. */
+/**
+ * Launches the node processes of one cluster. It builds their command lines, shields them from terminal signals and
+ * redirects their output to files.
+ */
 public final class NodeLauncher {
     /**
-     * A terminal sends Ctrl-C, Ctrl-Z and its hang-up to every process in front of it; the nodes are not meant. What is
-     * ignored when a Java machine starts stays ignored. exec: the node keeps this shell's pid.
+     * A shell wrapper that makes a node ignore Ctrl-C, Ctrl-Z and hang-up, which a terminal sends to every foreground
+     * process. Signals that are ignored when a JVM starts stay ignored. Because of {@code exec}, the node keeps the
+     * shell's pid.
      */
     private static final String SHIELD = "trap '' INT HUP TSTP; exec \"$@\"";
 
     /**
-     * The same in a session of its own: whoever ends the script that started a detached cluster, as {@code timeout} and
-     * build servers do, ends all processes of its group. A Mac has no setsid, but Perl.
+     * A shell wrapper that ignores terminal signals and also starts a new session. Tools such as {@code timeout} and CI
+     * servers kill the whole process group of a script, which would include a detached cluster that the script started.
+     * macOS has no {@code setsid} command, so Perl is the fallback.
      */
     static final String SESSION = "trap '' INT HUP TSTP; "
             + "command -v setsid >/dev/null && exec setsid \"$@\"; "
@@ -36,28 +41,38 @@ public final class NodeLauncher {
     private static final String HEAP = "-Xm[nsx].*|-XX:\\w*HeapSize=.*";
     private static final String COLLECTOR = "-XX:[+-]Use\\w*GC|-XX:\\+AggressiveHeap";
 
-    /** With no more processors than these, the second compiler and its counting take theirs from the nodes. */
+    /**
+     * With this many CPUs or fewer, the C2 compiler and its profiling take CPU time that the nodes need, so C2 is
+     * disabled.
+     */
     private static final int FEW_PROCESSORS = 4;
 
-    /** Most of what a start runs a few hundred times is never run again, and not worth compiling. */
+    /**
+     * JVM options that disable C2 and raise the compile threshold. Most code that runs a few hundred times during
+     * startup never runs again and is not worth compiling.
+     */
     private static final List<String> ONE_COMPILER =
             List.of("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=2");
 
-    /** A stage holds what waits for all programs. */
+    /** The heap limit of the program host, which buffers the pending messages of all external programs. */
     private static final String STAGE_HEAP = "-Xmx1g";
 
     private final ClusterDir dir;
     private final Launch launch;
     private final Map<String, String> env;
 
-    /** @param env of the command, which says where archives of classes are */
+    /**
+     * Creates a launcher for the nodes of the cluster in {@code dir}.
+     *
+     * @param env the environment of the current command, which determines where the CDS archives are
+     */
     public NodeLauncher(ClusterDir dir, Launch launch, Map<String, String> env) {
         this.dir = dir;
         this.launch = launch;
         this.env = env;
     }
 
-    /** The words of the node's command, without the shield. */
+    /** Returns the command line of a node, without the shell wrapper that ignores terminal signals. */
     public List<String> command(Topology topology, Topology.Node node) {
         if (topology.program() != null) {
             return List.of(
@@ -77,7 +92,8 @@ public final class NodeLauncher {
         if (launch.insecure()) {
             words.add("--insecure");
         }
-        // Without its start time, which every process reckons from the wall clock as it was when that process began.
+        // Omit the launcher's start time. Each process derives start times from the wall clock at its own start, so two
+        // processes may disagree.
         launch.launcher().ifPresent(ref -> words.addAll(List.of("--launcher", ref.pid() + ":0")));
         return words;
     }
@@ -89,23 +105,23 @@ public final class NodeLauncher {
         if (topology.program() != null) {
             words.add(STAGE_HEAP);
         }
-        // Only the second compiler uses the processor's instructions for ciphers.
+        // Keep C2 when TLS is on, because only C2 uses the CPU's cryptographic instructions.
         if (Runtime.getRuntime().availableProcessors() <= FEW_PROCESSORS
                 && topology.service().tls().isEmpty()) {
             words.addAll(ONE_COMPILER);
         }
         if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(HEAP))) {
-            words.removeIf(word -> word.startsWith("-Xms")); // It may be more than the user's heap has.
+            words.removeIf(word -> word.startsWith("-Xms")); // The default may exceed the user's maximum heap.
         }
         new CdsArchive(env, jar()).nodeFlag().ifPresent(words::add);
         if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(COLLECTOR))) {
-            words.removeIf(word -> word.matches(COLLECTOR)); // Java takes no two.
+            words.removeIf(word -> word.matches(COLLECTOR)); // The JVM rejects two collectors.
         }
         words.addAll(launch.jvmArgs());
         return words;
     }
 
-    /** Starts the node and records its process. */
+    /** Starts a node and records its process in the node's run file. */
     public Started start(Topology topology, Topology.Node node) throws IOException {
         Path out = outFile(dir, node.name());
         ClusterDir.createDirectories(out.getParent());
@@ -124,7 +140,11 @@ public final class NodeLauncher {
         return new Started.Child(process);
     }
 
-    /** Starts a Java machine that reads nothing. @param out gets all that it writes */
+    /**
+     * Starts a JVM with a sanitized environment and with standard input from {@code /dev/null}.
+     *
+     * @param out the file to which standard output and standard error are appended
+     */
     static Process start(ProcessBuilder builder, Path out) throws IOException {
         cleanse(builder.environment());
         return builder.directory(out.getParent().toFile())
@@ -149,8 +169,9 @@ public final class NodeLauncher {
     }
 
     /**
-     * Takes out what is for the user's commands, and what contradicts the heap and the collector of a node: of what a
-     * company sets for all Java programs the rest holds. The launcher script does the same for commands.
+     * Prepares the environment of a node by removing the {@code KVCTL_} variables, which are meant for the user's
+     * commands, and any JVM options that conflict with the node's heap and garbage collector settings. Other site-wide
+     * Java options are kept. The launcher script does the same for commands.
      */
     public static void cleanse(Map<String, String> environment) {
         environment.keySet().removeIf(name -> name.startsWith("KVCTL_"));
@@ -164,7 +185,7 @@ public final class NodeLauncher {
         }
     }
 
-    /** What the Java machine itself says, and what a node says before it has its log. */
+    /** Returns the file that receives a node's JVM output and anything that the node prints before its log is open. */
     public static Path outFile(ClusterDir dir, String node) {
         return dir.logDir(node).resolve("node.out");
     }
@@ -173,7 +194,10 @@ public final class NodeLauncher {
         return dir.logDir(node).resolve("node.log");
     }
 
-    /** The file that this program runs from; a node needs it for the rights that only a jar's manifest can give. */
+    /**
+     * Returns the jar that kvctl is running from. Nodes must run from the jar, because they need access rights that
+     * only its manifest grants.
+     */
     public static Path jar() {
         try {
             Path path = Path.of(NodeLauncher.class

@@ -11,13 +11,20 @@ import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Time;
 
-/** Notices what happens to the nodes of a cluster, whoever does it. Looks at a few small files four times a second. */
+/**
+ * Detects state changes of a local cluster's node processes, whatever causes them. A background thread polls the nodes'
+ * small run files four times per second.
+ */
 public final class NodeWatch {
     private static final long STEP_MS = 250;
 
-    /** Told in the watch's own thread. */
+    /** Receives node state changes. It is called on the watcher's thread. */
     public interface Listener {
-        /** @param pid the process that now is, or the one that ended */
+        /**
+         * Reports that the state of a node has changed.
+         *
+         * @param pid the id of the node's current process, or of the process that exited
+         */
         void changed(String node, State from, State to, long pid);
     }
 
@@ -27,7 +34,11 @@ public final class NodeWatch {
     private final Thread thread;
     private volatile boolean ended;
 
-    /** @param nodes all were seen running; one that does not any more is told of at once */
+    /**
+     * Starts watching the given nodes.
+     *
+     * @param nodes nodes that are assumed to be running; any that is not is reported immediately
+     */
     public NodeWatch(ClusterDir dir, List<String> nodes, Listener listener) {
         this.dir = dir;
         this.listener = listener;

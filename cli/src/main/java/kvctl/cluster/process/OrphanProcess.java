@@ -8,13 +8,13 @@ import java.util.Optional;
 import kvctl.cluster.local.ProcessRef;
 
 /**
- * A node process, found by its command line: perhaps one that no run file knows.
+ * A node process found by its command line. It may be an orphan that no run file refers to.
  *
- * @param pid of the process
- * @param dataDir what it was started with
+ * @param pid the process id
+ * @param dataDir the data directory on the process's command line
  */
 public record OrphanProcess(long pid, Path dataDir) {
-    /** All node processes of this user on this machine. */
+    /** Returns all node processes of the current user on this machine. */
     public static List<OrphanProcess> all() {
         List<OrphanProcess> found = new ArrayList<>();
         ProcessHandle.allProcesses()
@@ -27,12 +27,15 @@ public record OrphanProcess(long pid, Path dataDir) {
         return found;
     }
 
-    /** The process that was started on that data directory. */
+    /** Returns the node process that was started with the given data directory, if any. */
     public static Optional<OrphanProcess> of(Path dataDir) {
         return all().stream().filter(found -> found.dataDir().equals(dataDir)).findFirst();
     }
 
-    /** What stands behind --data in {@code ... -jar kvctl node run ... --data DIR ...}. */
+    /**
+     * Returns the value of {@code --data} in a command line of the form
+     * {@code ... -jar kvctl node run ... --data DIR ...}, or empty for any other command line.
+     */
     public static Optional<Path> dataDir(String[] command) {
         List<String> words = Arrays.asList(command);
         int node = words.indexOf("node");

@@ -8,19 +8,21 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.ShardMap;
 
 /**
- * What it costs that some nodes do not work any more.
+ * The effect that an outage of some nodes has on the cluster's groups.
  *
- * @param leaderOf groups that one of them led
- * @param noQuorum groups in which they leave no majority
+ * @param groupsLosingLeader the groups that one of the affected nodes was leading
+ * @param groupsLosingQuorum the groups that no longer have a majority without the affected nodes
  */
 public record OutageImpact(List<String> leaderOf, List<String> noQuorum) {
     public static final OutageImpact NOTHING = new OutageImpact(List.of(), List.of());
 
     /**
-     * @param before what the nodes said when they still worked
-     * @param lost the nodes that stop working
-     * @param working all that work before, the lost ones among them
-     * @param forGood they don't come back by themselves
+     * Computes the effect of an outage of the given nodes.
+     *
+     * @param before the status of the nodes before the outage
+     * @param lost the nodes that become unavailable
+     * @param working all nodes that were available before the outage, including those in {@code lost}
+     * @param staysDown true if the nodes do not come back automatically
      */
     public static OutageImpact of(
             Topology topology, Survey before, Set<String> lost, Set<String> working, boolean forGood) {

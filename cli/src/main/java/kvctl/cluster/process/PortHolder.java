@@ -12,14 +12,17 @@ import java.util.stream.Collectors;
 import kvctl.protocol.PortOwner;
 
 /**
- * The process that listens on a port of this machine; known on Linux, and only for processes of this user.
+ * The local process that listens on a port. It can be identified only on Linux, and only if it belongs to the current
+ * user.
  *
- * @param pid of the process
- * @param command its program's name
+ * @param pid the process id
+ * @param command the name of the process's executable
  */
 public record PortHolder(long pid, String command) {
     /**
-     * Nobody listens there. @throws IOException with the system's reason if it can't be listened on for another reason
+     * Returns true if the port can be bound, or false if it is already in use.
+     *
+     * @throws IOException with the operating system's error if binding fails for any other reason
      */
     public static boolean free(String host, int port) throws IOException {
         InetSocketAddress address = new InetSocketAddress(host, port);

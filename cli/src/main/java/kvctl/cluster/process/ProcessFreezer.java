@@ -8,8 +8,9 @@ import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.view.Poll;
 
 /**
- * Processes that are stopped where they stand until it is closed. A small shell of its own stops them and lets them go on: it does
- * that as soon as the pipe from here is closed, which the system does however this process ends.
+ * Keeps processes suspended (SIGSTOP) until it is closed. A helper shell suspends them and resumes them as soon as its
+ * pipe from this JVM is closed. The operating system closes that pipe however this JVM exits, so the processes are
+ * never left suspended.
  */
 public final class ProcessFreezer implements AutoCloseable {
     private static final String GUARD =
@@ -17,18 +18,25 @@ public final class ProcessFreezer implements AutoCloseable {
 
     private static final long STEP_MS = 1;
 
-    /** A thread that waits longer than that for the disk has nothing acknowledged that depends on it. */
+    /**
+     * How long to wait for all threads to stop. It is safe to continue without a thread that is blocked on disk I/O for
+     * longer, because nothing that depends on that I/O has been acknowledged.
+     */
     private static final long STILL_MS = 2_000;
 
     private final long startNs = System.nanoTime();
     private final Process guard;
 
-    /** They do nothing any more on return. */
+    /** Suspends the processes and waits until their threads have stopped. */
     public ProcessFreezer(List<ProcessRef> processes) throws IOException {
         this(processes, false);
     }
 
-    /** @param areGroups each leads a group of processes, which are all stopped */
+    /**
+     * Suspends the processes or process groups and waits until the given processes have stopped.
+     *
+     * @param areGroups true if each process leads a process group, all of whose members are to be suspended
+     */
     public ProcessFreezer(List<ProcessRef> processes, boolean areGroups) throws IOException {
         if (processes.isEmpty()) {
             guard = null;
@@ -49,7 +57,7 @@ public final class ProcessFreezer implements AutoCloseable {
         }
     }
 
-    /** Since they were stopped. */
+    /** Returns the time since the processes were suspended, in milliseconds. */
     public long ms() {
         return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs);
     }

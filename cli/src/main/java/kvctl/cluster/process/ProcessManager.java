@@ -13,13 +13,17 @@ import kvctl.cluster.view.Poll;
 import kvctl.node.topology.Topology;
 
 /**
- * The processes of one cluster, as anyone on this machine can see and signal them, whoever started them. What was done
- * is recorded before it is done: a watcher knows a wanted end from an accident.
+ * Inspects and signals the node processes of a local cluster, regardless of which command started them. Each action is
+ * recorded in the node's run file before the signal is sent, so that an observer can distinguish a requested exit from
+ * a crash.
  */
 public final class ProcessManager {
     private static final long STEP_MS = 10;
 
-    /** The system ends a process only when the disk has answered it. */
+    /**
+     * How long to wait for a signal to take effect. Even a killed process does not exit until its pending disk I/O
+     * completes.
+     */
     private static final long KILL_WAIT_MS = 30_000;
 
     private final ClusterDir dir;
@@ -32,7 +36,7 @@ public final class ProcessManager {
         return dir.state(node);
     }
 
-    /** The pid of the node's process; 0 if none exists. */
+    /** Returns the pid of the node's process, or 0 if the node has no live process. */
     public long pid(String node) {
         return dir.run(node)
                 .filter(run -> run.now().alive())
@@ -44,7 +48,7 @@ public final class ProcessManager {
         return nodes.stream().filter(node -> state(node).alive()).toList();
     }
 
-    /** Ends the nodes at once (SIGKILL) and waits until they are gone. */
+    /** Kills the nodes (SIGKILL) and waits until their processes have exited. */
     public void kill(List<String> nodes) throws IOException {
         List<NodeRun> runs = record(nodes, State.KILLED);
         for (NodeRun run : runs) {
@@ -58,9 +62,9 @@ public final class ProcessManager {
     }
 
     /**
-     * Asks the nodes to stop (SIGTERM), waits, and kills those that are not gone in time.
+     * Stops the nodes gracefully (SIGTERM) and kills those that have not exited within {@code waitMs}.
      *
-     * @return the names of those that had to be killed
+     * @return the names of the nodes that had to be killed
      */
     public List<String> stop(List<String> nodes, long waitMs) throws IOException {
         List<NodeRun> runs = record(nodes, State.STOPPED);
@@ -78,7 +82,12 @@ public final class ProcessManager {
         return stubborn;
     }
 
-    /** A program may be a script that starts others. @return false if the node is none, and nothing was sent */
+    /**
+     * Signals the whole process group if the node runs an external program, which may be a script that starts other
+     * processes.
+     *
+     * @return false if the node does not run an external program, in which case no signal is sent
+     */
     private boolean signalProgram(NodeRun run, String name) throws IOException {
         if (ProgramHostDir.isIn(dir)) {
             run.process().signalGroup(name);
@@ -86,7 +95,10 @@ public final class ProcessManager {
         return ProgramHostDir.isIn(dir);
     }
 
-    /** Ends the process that runs a cluster's programs, and with it those that still run. The next start of a node begins a new one. */
+    /**
+     * Stops the program host, and with it any external programs that are still running. The next node start launches a
+     * new host.
+     */
     public void endStage() throws IOException {
         Optional<ProcessRef> stage = ProgramHostDir.of(dir).process();
         if (stage.isPresent()) {
@@ -95,9 +107,9 @@ public final class ProcessManager {
     }
 
     /**
-     * Processes that run on the node's data, and are not the one that was written down.
+     * Returns the processes that use the node's data directory but are not the process recorded in its run file.
      *
-     * @param running all node processes of this machine
+     * @param running all node processes on this machine
      */
     public List<ProcessRef> unrecorded(String node, List<OrphanProcess> running) {
         return running.stream()
@@ -106,7 +118,7 @@ public final class ProcessManager {
                 .toList();
     }
 
-    /** Asks a process that nobody recorded to end, waits, and kills it if it is not gone in time. */
+    /** Stops a process that has no run file with SIGTERM, and kills it if it has not exited within {@code waitMs}. */
     public static void end(ProcessRef process, long waitMs) throws IOException {
         NodeRun run = new NodeRun(process, State.STOPPED, 0);
         process.terminate();
@@ -120,10 +132,11 @@ public final class ProcessManager {
     }
 
     /**
-     * Empties the directories of a cluster whose data was in memory, if none of its nodes runs. What is left there are
-     * the promises of data that nobody has any more; nodes that remember them would never vote again (HAZARDS D4).
+     * Clears the node directories of an in-memory cluster if none of its nodes is running. The directories then hold
+     * only the Raft hard state for data that no longer exists on any node, and nodes that started with that state would
+     * never vote again (HAZARDS D4).
      *
-     * @return false if there was nothing to empty
+     * @return false if nothing was deleted
      */
     public boolean forget(Topology topology) throws IOException {
         List<String> nodes =
@@ -155,7 +168,7 @@ public final class ProcessManager {
             } else {
                 run.process().resume();
             }
-            List<ProcessRef.Life> ends = List.of(life, ProcessRef.Life.GONE); // A signal takes its time to be felt.
+            List<ProcessRef.Life> ends = List.of(life, ProcessRef.Life.GONE); // Signals take effect asynchronously.
             Poll.until(KILL_WAIT_MS, STEP_MS, run.process()::life, ends::contains);
         }
     }
