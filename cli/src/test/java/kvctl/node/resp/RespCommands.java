@@ -9,14 +9,20 @@ import java.util.Arrays;
 import java.util.List;
 import kvctl.node.resp.command.RedisCommand;
 
-/** What is understood of a connection's bytes before anything is done; for {@code kvctl.fuzz}, here to get at it. */
+/**
+ * A fuzzing harness that parses the bytes of a RESP connection without executing any command. It is used by
+ * {@code kvctl.fuzz}, and lives in this package to access package-private classes.
+ */
 public final class RespCommands {
-    /** What a command is allowed here; on a node it is what there is room for. */
+    /** The memory granted to one command in this harness. On a real node it depends on the free memory budget. */
     private static final int MOST_BYTES = 64 << 10;
 
     private RespCommands() {}
 
-    /** Reads all commands, at once and byte by byte: they are the same, and again when they are sent as arrays. */
+    /**
+     * Checks that the input decodes to the same commands when it is read at once, read byte by byte, and re-encoded as
+     * RESP arrays.
+     */
     public static void read(byte[] input) {
         List<byte[][]> commands = commands(input, input.length);
         same(commands, commands(input, 1));
@@ -34,7 +40,10 @@ public final class RespCommands {
         same(commands, commands(written, Math.max(1, written.length)));
     }
 
-    /** Up to the first mistake, which ends a connection. */
+    /**
+     * Decodes the input in chunks and returns the commands up to the first protocol error, which would close a
+     * connection.
+     */
     private static List<byte[][]> commands(byte[] input, int pieceBytes) {
         List<byte[][]> commands = new ArrayList<>();
         RespReader reader = new RespReader();

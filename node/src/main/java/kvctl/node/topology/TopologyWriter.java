@@ -13,7 +13,10 @@ import kvctl.node.topology.Topology.Node;
 import kvctl.node.topology.Topology.Service;
 import kvctl.node.topology.Topology.Settings;
 
-/** Writes a topology as YAML, every value spelled out; settings that are those of the first node only once. */
+/**
+ * Serializes a topology as YAML with all defaults written out. The first node's settings are written once as the common
+ * settings, and other nodes list theirs only if they differ.
+ */
 final class TopologyWriter {
     private static final YAMLFactory YAML = YAMLFactory.builder()
             .disable(YAMLGenerator.Feature.WRITE_DOC_START_MARKER)
@@ -88,7 +91,10 @@ final class TopologyWriter {
         return top;
     }
 
-    /** Without an ObjectMapper, which takes a third of {@code cluster up} to load. */
+    /**
+     * Writes nested maps, lists and scalars without an ObjectMapper, because loading one would take a third of the run
+     * time of {@code cluster up}.
+     */
     private static void write(JsonGenerator out, Object value) throws IOException {
         if (value instanceof Map<?, ?> map) {
             out.writeStartObject();

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
+/** Tests the matching of Redis glob patterns, including its worst-case running time. */
 final class GlobTest {
     private static boolean matches(String pattern, String text) {
         return new Glob(pattern.getBytes(ISO_8859_1)).matches(text.getBytes(ISO_8859_1));

@@ -13,7 +13,10 @@ import kvctl.node.resp.command.Reply;
 import kvctl.protocol.Response;
 import org.junit.jupiter.api.Test;
 
-/** Which reads of a batch are answered, given the responses to its requests in the order of those requests. */
+/**
+ * Tests which reads of a {@link ReadBatch} get a reply. Each test scripts the responses in the order in which the batch
+ * sends its requests.
+ */
 final class ReadBatchTest {
     private int heldBytes;
 

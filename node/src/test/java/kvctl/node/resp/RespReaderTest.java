@@ -13,8 +13,12 @@ import java.util.Random;
 import kvctl.protocol.Limits;
 import org.junit.jupiter.api.Test;
 
+/** Tests the decoding of RESP commands from fragmented, oversized and malformed input. */
 final class RespReaderTest {
-    /** All commands, words joined by bars, of bytes that come in pieces of that size. */
+    /**
+     * Feeds the input to a reader in chunks of {@code chunkSize} bytes, and returns each command with its arguments
+     * joined by {@code |}.
+     */
     private static List<String> read(String bytes, int piece) throws RespException {
         RespReader reader = new RespReader();
         List<String> commands = new ArrayList<>();

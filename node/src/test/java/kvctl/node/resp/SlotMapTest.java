@@ -8,7 +8,7 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.Test;
 
-/** Five nodes, three groups, and no two of these on the same nodes. */
+/** Tests {@link SlotMap} on a cluster of five nodes and three groups, in which no two groups have the same members. */
 final class SlotMapTest {
     private static final ShardMap MAP = Topology.parse("five.yaml", """
                     cluster: five

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The settings of a program with a port of its own. */
+/** Tests the topology settings of an external program that listens on its own TCP port. */
 final class PortedTopologyTest {
     private static Topology parse(String program) {
         return Topology.parse("t.yaml", "cluster: mine\nnodes: { n1: , n2: }\nprogram: { " + program + " }\n");

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests topologies whose nodes run an external program instead of the built-in store. */
 final class ProgramTopologyTest {
     private static final String NODES = "cluster: mine\nnodes:\n  n1:\n  n2: { port: 9000 }\n";
 

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** A node that was added has the name of one that was removed. */
+/** Tests topologies in which an added node reuses the name of a removed node. */
 class ReusedNameTest {
     private static final String TEXT = """
             cluster: c
@@ -36,7 +36,10 @@ class ReusedNameTest {
                                 + "'db3.removed-3', the node that had this name then.");
     }
 
-    /** Nodes of one machine may be brought to what an edited file says: there the name means who has it. */
+    /**
+     * A cluster on one machine can be reconfigured from an edited file, so there a reused name refers to the node that
+     * currently has it.
+     */
     @Test
     void whatARunningClusterIsToBecomeNamesItsNodes() {
         String text = TEXT.replaceAll("host: db[0-9]", "faults: true").replace("db3.removed-3]", "db3]");

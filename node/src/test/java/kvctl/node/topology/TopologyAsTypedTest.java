@@ -17,7 +17,10 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Topologies as people type, paste and save them. */
+/**
+ * Tests that the topology parser handles files as people type, paste and save them, with varying encodings, whitespace
+ * and YAML features.
+ */
 class TopologyAsTypedTest {
     @Test
     void aFileIsReadAsOtherSystemsSaveIt(@TempDir Path dir) throws IOException {
@@ -169,7 +172,10 @@ class TopologyAsTypedTest {
                 .endsWith("The line has \uff1a (U+FF1A) in it.");
     }
 
-    /** One cause, one line: the parser sees something else, and each line of the file something more. */
+    /**
+     * A paste artifact must produce a single error that names the cause. The YAML parser would report something
+     * unrelated, or one error for every line.
+     */
     @Test
     void whatWasCopiedAlongIsToldAlone() {
         assertThat(headlines("cluster: cities\nshards\uff1a 16\n" + GOOD.substring(GOOD.indexOf('\n') + 1)))

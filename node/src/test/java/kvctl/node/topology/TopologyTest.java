@@ -20,6 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
+/** Tests the parsing, validation, defaults and serialization of topologies. */
 class TopologyTest {
     static final String GOOD = """
             cluster: demo
@@ -89,7 +90,10 @@ class TopologyTest {
         assertThat(topology.groups()).extracting(Topology.Group::nodeIds).containsOnly(List.of(1, 2, 3));
     }
 
-    /** Nodes that only this machine's user reaches may be broken at once; those that others reach on request only. */
+    /**
+     * Fault injection is enabled by default on nodes that only the local machine can reach. Nodes that other machines
+     * can reach must enable it explicitly.
+     */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -415,7 +419,10 @@ class TopologyTest {
         }
     }
 
-    /** The controller begins with it, also on a node that gets a replica of it later. */
+    /**
+     * The controller starts from the initial shard map, even on a node that gets a controller replica later, so that
+     * map must never change.
+     */
     @Test
     void firstShardMapStaysAsItWasWhateverNodesComeAndGo() {
         Topology topology =

@@ -13,7 +13,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The transactions that commands become. The date is 1000 s. */
+/**
+ * Tests the transactions that {@link OptimisticTxn} builds for Redis commands. The wall clock is fixed at 1000 seconds.
+ */
 final class OptimisticTxnTest {
     private static final Key KEY = new Key(new byte[] {'k'});
 
@@ -60,7 +62,10 @@ final class OptimisticTxnTest {
         assertThat(steps(draft.txn())).isEqualTo(steps);
     }
 
-    /** The stored TTL differs from the one of its date by the latencies of the two commands. */
+    /**
+     * The stored TTL differs slightly from the TTL that the same timestamp yields later, because of the latencies of
+     * the two commands.
+     */
     @ParameterizedTest
     @CsvSource({
         "59997, expireat k 1060 gt, 0",
@@ -94,7 +99,7 @@ final class OptimisticTxnTest {
         assertThat(draft.lacking()).containsExactly(KEY);
     }
 
-    /** A cluster with an older node takes a cas, and refuses transactions. */
+    /** A cluster that has a node of an older release accepts a CAS but rejects transactions. */
     @ParameterizedTest
     @CsvSource({"incr k", "set k v xx keepttl", "setbit k 1 1", "getset k v"})
     void withoutGuessesTheseCommandsAreACas(String command) {

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-/** What Redis 7.2 answers. */
+/** Tests that {@link StringOps} returns the same results as Redis 7.2. */
 final class StringOpsTest {
     private static final byte[] HELLO = "Hello World".getBytes(ISO_8859_1);
 
