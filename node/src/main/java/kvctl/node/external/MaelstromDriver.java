@@ -20,18 +20,23 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.text.Durations;
 
-/** Programs that speak Maelstrom's protocol: every line that one writes comes here, and goes to a node, a client or a service. */
+/**
+ * Drives external programs that use the Maelstrom protocol on standard input and output. The driver parses every line
+ * that a program writes and routes it to a node, a client or a service.
+ */
 final class MaelstromDriver implements ProgramDriver {
-    /** Whom a program tells what it believes. */
+    /** The destination to which a program sends reports of its Raft state. */
     private static final String STAGE = "kvctl";
 
     private static final String FLUSH = "flush standard output after each message";
     private static final int LINE_CHARS = 100;
 
-    /** The time for a program to write what it has buffered, when its input has ended. */
+    /**
+     * How long to wait for output that a program may still write, such as buffered output after its input is closed.
+     */
     private static final long LAST_WORDS_MS = 1_000;
 
-    /** The nodes that one command starts have been started by then. */
+    /** The time within which all nodes launched by one command are expected to have started. */
     private static final long FIRST_STARTS_MS = 5_000;
 
     private final ProgramHost stage;
@@ -41,10 +46,13 @@ final class MaelstromDriver implements ProgramDriver {
     private final Map<String, Integer> ids = new HashMap<>();
     private final Map<ProgramNode, Piped> running = new ConcurrentHashMap<>();
 
-    /** The pipes of nodes that have yet to be started for the first time: the first ones should not write to nobody. */
+    /**
+     * The pipes of nodes that have not been started yet. They buffer early messages, so that the first nodes to start
+     * do not send to missing receivers.
+     */
     private final Map<String, Piped> awaited = new HashMap<>();
 
-    /** What is known of one process. */
+    /** The pipes and protocol state of one program process. */
     private static final class Piped {
         private final Pipes pipes = new Pipes();
         private final CompletableFuture<String> initialised = new CompletableFuture<>();
@@ -54,7 +62,9 @@ final class MaelstromDriver implements ProgramDriver {
         private boolean isWatched;
         private volatile String lastLine;
 
-        /** The first one in a line that was meant as a message; until there is one, the first in any line. */
+        /**
+         * The first error in a line that was intended as a message or, until there is one, the first error in any line.
+         */
         private volatile String mistake;
 
         private boolean isMistakeInMessage;
@@ -76,7 +86,7 @@ final class MaelstromDriver implements ProgramDriver {
         awaited.clear();
     }
 
-    /** A new process of the node will find its init first. */
+    /** Creates the state for a new process of the node and queues the {@code init} message as its first input. */
     private Piped prepare(String node) {
         Piped piped = new Piped();
         ObjectNode init = MaelstromMessage.body("init").put("node_id", node);
@@ -113,7 +123,11 @@ final class MaelstromDriver implements ProgramDriver {
         }
     }
 
-    /** Most programs end when their input does, and then write what they have buffered. */
+    /**
+     * Builds the error message for a program that has not sent {@code init_ok}. If the program has written nothing, its
+     * input is closed to detect unflushed output, because most programs exit at end of input and then flush their
+     * buffers.
+     */
     private static String whyNoInit(String what, Piped piped) throws InterruptedException {
         if (!piped.pipes.unfinished().isBlank()) {
             return what + ": its output " + shown(piped.pipes.unfinished()) + " has no line end.";
@@ -151,7 +165,7 @@ final class MaelstromDriver implements ProgramDriver {
         log.flush();
     }
 
-    // --- what programs write ---
+    // --- program output ---
 
     private void heard(ProgramNode actor, Piped piped, Pipes.Line output) {
         String line = output.text();
@@ -181,7 +195,10 @@ final class MaelstromDriver implements ProgramDriver {
         }
     }
 
-    /** The last line of a program was wrong. One that has tried to answer init and failed is not waited for. */
+    /**
+     * Reports an error in the last line that a program wrote. If that line was a failed attempt to send
+     * {@code init_ok}, startup fails after a short grace period instead of waiting for the full timeout.
+     */
     private void blame(String node, Piped piped, Kind kind, String text) {
         stage.remark(node, kind, text);
         boolean isInMessage = piped.lastLine.startsWith("{");
@@ -189,7 +206,7 @@ final class MaelstromDriver implements ProgramDriver {
             piped.mistake = text;
             piped.isMistakeInMessage = isInMessage;
         }
-        // A log line may name init_ok, too, and the real one follows it.
+        // Wait before failing, because a log line may mention init_ok just before the real message.
         if (piped.isMistakeInMessage && piped.lastLine.contains("init_ok")) {
             Runnable giveUp =
                     () -> piped.initialised.complete(node + " has sent no init_ok that counts. " + piped.mistake);
@@ -253,13 +270,13 @@ final class MaelstromDriver implements ProgramDriver {
         return "'" + LoggedMessage.cut(text, LINE_CHARS) + "'";
     }
 
-    /** From a client or a service: no fault is in the way. */
+    /** Delivers a message from a client or a service to a program. Faults do not apply to these messages. */
     private void hand(Piped piped, long number, MaelstromMessage packet) {
         Fate fate = piped.pipes.offer(packet.line(number)) ? Fate.ARRIVED : Fate.DROPPED;
         log.add(number, MessageLog.nowUs(), packet.src(), packet, fate);
     }
 
-    // --- what clients ask ---
+    // --- client requests ---
 
     @Override
     public void ask(ProgramNode actor, Request request, long deadlineMs, Consumer<Response> answer) {
@@ -285,7 +302,10 @@ final class MaelstromDriver implements ProgramDriver {
         watchSilence(actor, piped, type);
     }
 
-    /** Nothing tells a program that ignores a request from one whose reply lies in a buffer. */
+    /**
+     * Schedules a warning for the case that the program has still written nothing since {@code init_ok}. A program that
+     * ignores a request cannot be distinguished from one that has not flushed its reply.
+     */
     private void watchSilence(ProgramNode actor, Piped piped, String type) {
         long lines = piped.lines;
         if (piped.isWatched) {

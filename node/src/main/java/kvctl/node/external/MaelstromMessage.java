@@ -14,17 +14,17 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 
 /**
- * A message of Maelstrom's protocol.
+ * A message in the Maelstrom protocol.
  *
- * @param src as the sender gave it: a node that passes on a request may name the client
- * @param type of its body; empty if that has none
- * @param body a JSON object on one line, as it was written
+ * @param src the source as specified by the sender; a node that forwards a request may name the original client
+ * @param type the {@code type} field of the body, or an empty string if there is none
+ * @param body the body exactly as it was written, which is a JSON object on one line
  */
 record MaelstromMessage(String src, String dest, String type, String body) {
     private static final JsonFactory PARSERS = new JsonFactory();
     private static final JsonMapper TREES = new JsonMapper();
 
-    /** Text that is no message; it says why in a few words. */
+    /** Thrown when text is not a valid Maelstrom message. The exception message gives a short reason. */
     static final class Malformed extends Exception {
         private static final long serialVersionUID = 1;
 
@@ -42,9 +42,9 @@ record MaelstromMessage(String src, String dest, String type, String body) {
     }
 
     /**
-     * Reads a line. Most messages are only passed on, so the body is not taken apart.
+     * Parses a line of program output. Most messages are only forwarded, so the body is not parsed into a tree.
      *
-     * @param writer the node that wrote it, which is the sender unless the line names one
+     * @param defaultSrc the node that wrote the line, which is the source unless the line specifies one
      */
     static MaelstromMessage parse(String line, String writer) throws Malformed {
         try (JsonParser in = PARSERS.createParser(line)) {
@@ -85,7 +85,9 @@ record MaelstromMessage(String src, String dest, String type, String body) {
         return new MaelstromMessage(src, dest, type, body);
     }
 
-    /** Reads to the end of the body. */
+    /**
+     * Consumes the rest of the message body and returns its {@code type} field, or an empty string if there is none.
+     */
     private static String type(JsonParser in) throws IOException {
         String type = "";
         for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {
@@ -95,7 +97,7 @@ record MaelstromMessage(String src, String dest, String type, String body) {
         return type;
     }
 
-    /** A body that a person typed. */
+    /** Parses a message body entered by a user, which must be a single JSON object with a {@code type} field. */
     static ObjectNode typed(String body) throws Malformed {
         try (JsonParser in = TREES.createParser(body)) {
             JsonNode tree = in.readValueAsTree();
@@ -116,7 +118,7 @@ record MaelstromMessage(String src, String dest, String type, String body) {
         }
     }
 
-    /** The message as a program gets it, with its line end. */
+    /** Encodes this message as the newline-terminated JSON line that a program receives. */
     byte[] line(long id) {
         JsonStringEncoder quoted = JsonStringEncoder.getInstance();
         StringBuilder line = new StringBuilder(body.length() + 64);

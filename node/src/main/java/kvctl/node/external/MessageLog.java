@@ -14,9 +14,10 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * The latest messages of a cluster of programs, a {@link LoggedMessage} a line, in files that other commands read. File
- * {@code messages-N.tsv} is written while the numbers are in the Nth block of {@value #BLOCK}, and the last two files are kept. Each
- * start of a stage begins a block. For the stage's thread.
+ * A rolling log of the most recent messages in a cluster of external programs. It stores one {@link LoggedMessage} per
+ * line in files that other commands read. The file {@code messages-N.tsv} is written while the sequence numbers are in
+ * the Nth block of {@value #BLOCK}, and only the last two files are retained. Every start of the program host begins a
+ * new block. Confined to the program host's thread.
  */
 public final class MessageLog {
     public static final int BLOCK = 200_000;
@@ -34,7 +35,7 @@ public final class MessageLog {
         lastNumber = block * BLOCK;
     }
 
-    /** The files of a stage's folder, the oldest first. */
+    /** Returns the message log files in a program host's directory, oldest first. */
     public static List<Path> files(Path folder) throws IOException {
         try (Stream<Path> all = Files.list(folder)) {
             return all.filter(file -> file.getFileName().toString().matches("messages-[0-9]{1,12}\\.tsv"))
@@ -45,7 +46,7 @@ public final class MessageLog {
         }
     }
 
-    /** The N of one of the {@link #files}. */
+    /** Returns the block number in the name of a log file returned by {@link #files}. */
     public static long block(Path file) {
         return Long.parseLong(file.getFileName().toString().replaceAll("[^0-9]", ""));
     }
@@ -59,7 +60,7 @@ public final class MessageLog {
         return lastNumber;
     }
 
-    /** A number that no message of this cluster has had. */
+    /** Allocates a message sequence number that has never been used in this cluster. */
     long nextNumber() {
         return ++lastNumber;
     }
@@ -90,7 +91,12 @@ public final class MessageLog {
         out = new BufferedWriter(new OutputStreamWriter(Files.newOutputStream(file), StandardCharsets.UTF_8), 1 << 16);
     }
 
-    /** @throws IOException if something was not logged since the last time; messages pass all the same */
+    /**
+     * Flushes buffered log lines to the file.
+     *
+     * @throws IOException if any message could not be logged since the previous flush; messages are delivered
+     *     regardless
+     */
     void flush() throws IOException {
         IOException before = failure;
         failure = null;

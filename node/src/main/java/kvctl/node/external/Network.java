@@ -10,7 +10,10 @@ import kvctl.node.fault.DelayedMessageQueue;
 import kvctl.node.fault.LinkRules;
 import kvctl.node.loop.RealClock;
 
-/** The links from one program to the others, which obey its faults as those of kvctl's own nodes do. For the stage's thread. */
+/**
+ * The outbound links from one external program to the others. Injected faults apply to these links just as they do to
+ * the links of kvctl's own nodes. Confined to the program host's thread.
+ */
 final class Network {
     private final ProgramNode sender;
     private final MessageLog log;
@@ -18,7 +21,7 @@ final class Network {
     private final Function<Flight, Fate> arrival;
     private final Map<Integer, Link> links = new HashMap<>();
 
-    /** A message on its way. */
+    /** A message that has been sent to another program but not yet delivered or lost. */
     static final class Flight {
         final long number;
         final int fromId;
@@ -62,7 +65,11 @@ final class Network {
         }
     }
 
-    /** @param arrival hands a message to its receiver, and says what came of that */
+    /**
+     * Creates the outbound links of a program.
+     *
+     * @param delivery delivers a message to its receiver and returns the outcome
+     */
     Network(ProgramNode sender, MessageLog log, ScheduledExecutorService loop, Function<Flight, Fate> arrival) {
         this.sender = sender;
         this.log = log;
@@ -98,7 +105,7 @@ final class Network {
         links.values().forEach(Link::pump);
     }
 
-    /** Messages that a node's faults hold back end with the node. */
+    /** Drops all messages that faults are still delaying, because they do not outlive the sending node. */
     void close() {
         links.values().forEach(link -> link.loseAll(Fate.DROPPED));
     }

@@ -19,13 +19,14 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /**
- * Standard input and output of a program. Pipes block, so each has a thread: a program that reads nothing holds up no other one,
- * and one that writes faster than the stage reads has to wait.
+ * The standard input and output of an external program's process. Pipe I/O blocks, so each direction has its own
+ * thread. A program that does not read its input delays no other program, and one that writes faster than the program
+ * host reads is slowed by backpressure.
  */
 final class Pipes {
     private static final int LINE_BYTES = 16 << 20;
 
-    /** The limit on messages that the program has not read yet. */
+    /** Limit on the total size of the messages that the program has not read yet. */
     private static final long UNREAD_BYTES = 16 << 20;
 
     private static final int CHUNK_BYTES = 1 << 16;
@@ -38,10 +39,19 @@ final class Pipes {
     private final CountDownLatch outputEnded = new CountDownLatch(1);
     private final ByteArrayOutputStream begun = new ByteArrayOutputStream();
 
-    /** @param isTooLong the line had no end within the limit, and the text is its beginning */
+    /**
+     * A line of program output.
+     *
+     * @param isTooLong true if no newline was found within the length limit, in which case the text is only the start
+     *     of the line
+     */
     record Line(String text, boolean isTooLong) {}
 
-    /** @param lines gets each line of the output that is not empty, by {@code stage} */
+    /**
+     * Starts the threads that write the program's input and read its output.
+     *
+     * @param lineHandler receives each non-empty output line on {@code hostExecutor}
+     */
     void start(String node, Process process, Executor stage, Consumer<Line> lines) {
         thread(node + "-in", () -> write(process.getOutputStream()));
         thread(node + "-out", () -> read(process.getInputStream(), stage, lines));
@@ -53,7 +63,11 @@ final class Pipes {
         thread.start();
     }
 
-    /** @return false if too much is waiting, and the line is lost */
+    /**
+     * Queues a line for the program's standard input.
+     *
+     * @return false if the queue is full and the line was dropped
+     */
     boolean offer(byte[] line) {
         if (unreadBytes.get() > UNREAD_BYTES) {
             return false;
@@ -62,17 +76,21 @@ final class Pipes {
         return unread.add(line);
     }
 
-    /** The program finds the end of its input when it has read the rest. */
+    /** Closes the program's standard input after all queued lines have been written. */
     void closeInput() {
         unread.add(END);
     }
 
-    /** Waits until all of the output has been handed over. @return false if more may come after {@code ms} */
+    /**
+     * Waits until the program's output has ended and every line has been passed to the handler.
+     *
+     * @return false if the output has not ended within {@code timeoutMs}
+     */
     boolean awaitOutput(long ms) throws InterruptedException {
         return outputEnded.await(ms, TimeUnit.MILLISECONDS);
     }
 
-    /** What the program has written behind its last line end. */
+    /** Returns the output that the program has written after its last newline. */
     String unfinished() {
         return begun.toString(StandardCharsets.UTF_8);
     }
@@ -87,7 +105,7 @@ final class Pipes {
                 }
             }
         } catch (IOException | InterruptedException e) {
-            unread.clear(); // It has ended, or closed its input.
+            unread.clear(); // The program has exited or closed its input.
         }
     }
 
@@ -104,7 +122,7 @@ final class Pipes {
             }
             stage.execute(outputEnded::countDown);
         } catch (IOException | InterruptedException | RejectedExecutionException e) {
-            outputEnded.countDown(); // The program or the stage is gone.
+            outputEnded.countDown(); // The program has exited, or the program host has shut down.
         }
     }
 

@@ -13,31 +13,31 @@ import java.util.List;
 import kvctl.text.Bytes;
 
 /**
- * Something that a program did wrong.
+ * A warning about incorrect behavior of an external program.
  *
- * @param atMs since 1970
- * @param text one sentence or two, which name the node; safe to print
+ * @param atMs the time in milliseconds since the epoch
+ * @param text one or two sentences that name the node, escaped so that they are safe to print
  */
 public record ProgramDiagnostic(long atMs, String node, Kind kind, String text) {
     static final String FILE = "remarks.tsv";
 
-    /** The subject of a remark. */
+    /** The category of a diagnostic. The constant names are stored in the diagnostics file. */
     public enum Kind {
-        /** A line of its output is no message. */
+        /** A line of the program's output is not a valid message. */
         OUTPUT,
-        /** It answers nothing, and writes nothing else either. */
+        /** The program does not reply to requests and writes no other output either. */
         SILENCE,
-        /** It writes to somebody who does not exist. */
+        /** The program sent a message to a destination that does not exist. */
         DEST,
-        /** A reply fits no request. */
+        /** The program sent a reply that does not match any request. */
         REPLY,
-        /** It has ended, or did not start. */
+        /** The program exited or failed to start. */
         END,
-        /** The program's report of its state can't be read. */
+        /** The program's report of its Raft state cannot be parsed. */
         STATE,
-        /** The program's report of its state breaks a rule of Raft. */
+        /** The program's reported state violates a Raft safety rule. */
         RAFT,
-        /** The stage itself has a problem. */
+        /** The problem is in the program host itself, not in the program. */
         STAGE
     }
 
@@ -45,7 +45,10 @@ public record ProgramDiagnostic(long atMs, String node, Kind kind, String text) 
         text = Bytes.shown(Bytes.of(text), false);
     }
 
-    /** The first break of a rule of Raft and the latest remarks, since the stage of this folder was started; the oldest first. */
+    /**
+     * Reads the diagnostics recorded in a directory since its program host started, oldest first. The result contains
+     * the first Raft safety violation and the most recent diagnostics.
+     */
     public static List<ProgramDiagnostic> read(Path folder) {
         try {
             return Files.readAllLines(folder.resolve(FILE), StandardCharsets.UTF_8).stream()
@@ -65,7 +68,7 @@ public record ProgramDiagnostic(long atMs, String node, Kind kind, String text) 
         return atMs + "\t" + node + "\t" + kind + "\t" + text;
     }
 
-    /** The text with its time of day: {@code 14:03:07.215 n2 ...}. */
+    /** Returns the text prefixed with the time of day, as in {@code 14:03:07.215 n2 ...}. */
     public String told() {
         return timeOfDay(atMs) + " " + text;
     }

@@ -6,44 +6,58 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
 
-/** How the programs of a stage are talked to, and how they talk to each other. For the stage's thread, unless a method says so. */
+/**
+ * The protocol-specific part of a {@link ProgramHost}: sends requests to external programs and carries the traffic
+ * between them. Methods are called on the program host's thread unless documented otherwise.
+ */
 public interface ProgramDriver {
-    /** The time that a reply is awaited beyond its deadline: the client gives up first, and says so in its own words. */
+    /**
+     * How long a driver keeps waiting for a reply after the request's deadline, so that the client times out first and
+     * reports its own error.
+     */
     long LATE_MS = 100;
 
-    /** A program has been started. */
+    /** Called after a program's process has been started. */
     void enter(ProgramNode actor);
 
     /**
-     * Waits until the program takes requests; for any other thread.
+     * Blocks until the program accepts requests. Must not be called on the program host's thread.
      *
-     * @return null if it does, or has ended; else why it does not, in a sentence or two
+     * @return null if the program is ready or has exited; otherwise one or two sentences that explain why it is not
+     *     ready
      */
     String awaitReady(ProgramNode actor, long limitMs) throws InterruptedException;
 
-    /** Why a program must be ended, in a sentence; null: it may go on. For any other thread, which asks every few seconds. */
+    /**
+     * Returns a sentence that explains why a program must be terminated, or null if it may keep running. Called every
+     * few seconds from outside the program host's thread.
+     */
     default String objection(ProgramNode actor) {
         return null;
     }
 
-    /** The program has ended, and so have its faults. */
+    /** Called after a program's process has exited. The node's faults end with the process. */
     void leave(ProgramNode actor);
 
-    /** The faults in force at this node have changed. */
+    /** Called after the active faults of a node have changed. */
     void obey(ProgramNode actor);
 
     /**
-     * Asks a program about keys.
+     * Sends a key-value request to a program.
      *
-     * @param deadlineMs on the {@link kvctl.node.loop.RealClock}
-     * @param answer gets the response once, soon after the deadline at the latest; a definite refusal only if nothing has happened
+     * @param deadlineMs the deadline according to {@link kvctl.node.loop.RealClock}
+     * @param callback receives the response exactly once, at the latest shortly after the deadline; it receives a
+     *     definite rejection only if the request had no effect
      */
     void ask(ProgramNode actor, Request request, long deadlineMs, Consumer<Response> answer);
 
-    /** Called some twenty times a second. */
+    /** Performs periodic maintenance. Called about twenty times per second. */
     void tick() throws IOException;
 
-    /** kvctl's answers for the replies of a program, whichever protocol it speaks. No key has a version. */
+    /**
+     * Creates kvctl responses for the replies of an external program, independent of its protocol. The keys of external
+     * programs have no versions.
+     */
     final class Answers {
         public static final Response NOT_FOUND = new Response.NotFound(0, ProgramHost.GROUP_ID, 0);
         public static final Response NO_REPLY = refused(Code.LOST_LEADERSHIP, "no reply in time");
@@ -65,7 +79,11 @@ public interface ProgramDriver {
             return new Response.Unchanged(keyExists ? 1 : 0, 0, ProgramHost.GROUP_ID, 0);
         }
 
-        /** @param said by the program, of any length */
+        /**
+         * Creates an error response from a program's error message.
+         *
+         * @param errorText the program's message, of any length; it is truncated and escaped
+         */
         public static Response refused(Code code, String said) {
             String text = LoggedMessage.shown(said, SAID_CHARS);
             return new Response.Refused(

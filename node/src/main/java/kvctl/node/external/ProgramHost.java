@@ -26,8 +26,9 @@ import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 
 /**
- * Makes a cluster of the processes of somebody's own program, which others start and end. One thread owns all of it; {@link #enter},
- * {@link #ended} and {@link #close} are for any other.
+ * Connects the processes of an external program into a cluster. The caller starts and stops the processes. All state is
+ * confined to one event loop thread, except that {@link #enter}, {@link #ended} and {@link #close} block and must be
+ * called from another thread.
  */
 public final class ProgramHost implements AutoCloseable {
     public static final int GROUP_ID = 1;
@@ -45,13 +46,19 @@ public final class ProgramHost implements AutoCloseable {
     private final RaftRules rules = new RaftRules();
     private final Map<String, ProgramNode> actors = new HashMap<>();
 
-    /** They outlast the processes: what one did last is what people look for. */
+    /**
+     * The event log of each node. The logs outlive the processes, because users want to see what a process did just
+     * before it exited.
+     */
     private final Map<String, NodeEventLog> diaries = new HashMap<>();
 
     /**
-     * @param access what tokens open
-     * @param folder for the {@link MessageLog} and the {@link ProgramDiagnostic}s; it exists
-     * @param conduct makes the way in which the programs are talked to; null: by Maelstrom's protocol
+     * Creates the program host and starts its event loop.
+     *
+     * @param access the permissions that each token grants
+     * @param directory an existing directory for the {@link MessageLog} and the {@link ProgramDiagnostic}s
+     * @param driverFactory creates the driver that communicates with the programs, or null to use the Maelstrom
+     *     protocol
      */
     public ProgramHost(Topology topology, Access access, Path folder, Function<ProgramHost, ProgramDriver> conduct)
             throws IOException {
@@ -64,7 +71,10 @@ public final class ProgramHost implements AutoCloseable {
         loop().scheduleWithFixedDelay(this::tick, TICK_MS, TICK_MS, TimeUnit.MILLISECONDS);
     }
 
-    /** A process of the node has been started; the one before has {@linkplain ProgramNode#leave left}. */
+    /**
+     * Registers a newly started process for a node. The node's previous process must already have been
+     * {@linkplain ProgramNode#leave unregistered}.
+     */
     public ProgramNode enter(String node, ProgramNode.ProcessInfo cue) {
         NodeIdentity self =
                 new NodeIdentity(topology.cluster(), topology, topology.node(node), 1, new KnownPeers(), access, null);
@@ -77,7 +87,7 @@ public final class ProgramHost implements AutoCloseable {
         return actor;
     }
 
-    /** A program has ended by itself, or did not start. */
+    /** Records a diagnostic for a program that exited on its own or failed to start. */
     public void ended(String node, String why) {
         loop().submit(() -> remark(node, ProgramDiagnostic.Kind.END, why)).syncUninterruptibly();
     }
@@ -88,7 +98,7 @@ public final class ProgramHost implements AutoCloseable {
         threads.shutdownGracefully(0, TICK_MS, TimeUnit.MILLISECONDS).syncUninterruptibly();
     }
 
-    // --- on the stage's thread ---
+    // --- called on the program host's thread ---
 
     private void tick() {
         try {
@@ -111,7 +121,7 @@ public final class ProgramHost implements AutoCloseable {
         }
     }
 
-    /** A request about keys, or a message of a client. */
+    /** Forwards a client's key-value request or custom message to a program, deduplicating retried writes. */
     void ask(ProgramNode actor, PendingRequest pending, Consumer<Response> answer) {
         Request request = pending.request();
         boolean isWeaker = pending.ack() == Ack.LEADER
@@ -135,7 +145,7 @@ public final class ProgramHost implements AutoCloseable {
         }
     }
 
-    /** A program says what it is now. */
+    /** Records the Raft state that a program has reported and checks it for safety violations. */
     void believe(ProgramNode actor, ReportedRaftState now) {
         ReportedRaftState before = actor.belief();
         note(actor, before, now);
@@ -145,7 +155,10 @@ public final class ProgramHost implements AutoCloseable {
         }
     }
 
-    /** A program that is no Raft has this role now: it has no terms, and two leaders break no rule. */
+    /**
+     * Sets the role of a program that does not implement Raft. Such a program has no terms, and two leaders are not a
+     * violation.
+     */
     public void cast(ProgramNode actor, Role role) {
         note(actor, actor.belief(), new ReportedRaftState(role, 0, 0, 1, null, null));
     }
@@ -167,7 +180,10 @@ public final class ProgramHost implements AutoCloseable {
         }
     }
 
-    /** The node that leads in the term that a program is in; 0: none does, as far as they say. */
+    /**
+     * Returns the id of the leader of the given node's current term according to the reported states, or 0 if there is
+     * none.
+     */
     int leaderOf(ProgramNode actor) {
         ReportedRaftState own = actor.belief();
         if (own.role() != Role.FOLLOWER) {
@@ -181,13 +197,13 @@ public final class ProgramHost implements AutoCloseable {
                 .orElse(0);
     }
 
-    /** The id of the node with that name; 0: there is none. */
+    /** Returns the id of the node with the given name, or 0 if there is no such node. */
     int id(String name) {
         Topology.Node node = topology.present(name);
         return node == null ? 0 : node.id();
     }
 
-    /** Null: the node does not run. */
+    /** Returns the running node with the given name, or null if it is not running. */
     public ProgramNode actor(String node) {
         return actors.get(node);
     }
@@ -212,7 +228,9 @@ public final class ProgramHost implements AutoCloseable {
         return threads.next();
     }
 
-    /** The jar was changed under the process. */
+    /**
+     * Halts the process after a fatal server error, which occurs if the jar is replaced while the process is running.
+     */
     static void die(Throwable cause) {
         System.err.println("The stage stopped: " + cause);
         Runtime.getRuntime().halt(1);

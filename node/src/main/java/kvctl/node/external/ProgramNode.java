@@ -19,9 +19,9 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
 /**
- * One process of a program, and the node that it is for everybody else: its port is open while it runs, says nothing of it while it
- * is paused, and its faults end with it. {@link #open}, {@link #objection} and {@link #leave} block, and
- * are for the thread that looks after the process.
+ * Presents one process of an external program as a kvctl node. The node's port is open while the process runs, status
+ * requests get no response while it is paused, and the node's faults end when it exits. {@link #open},
+ * {@link #objection} and {@link #leave} block, and are called by the thread that supervises the process.
  */
 public final class ProgramNode {
     private static final long PATIENCE_MS = 5_000;
@@ -42,10 +42,10 @@ public final class ProgramNode {
     private boolean isFlushDue;
 
     /**
-     * What the stage has to know of a process.
+     * The information that the program host needs about a process.
      *
-     * @param isPaused a command has stopped it by a signal
-     * @param dataBytes of the files in its data directory
+     * @param isPaused returns whether a command has paused the process with a signal
+     * @param dataBytes returns the total size of the files in the process's data directory
      */
     public record ProcessInfo(Process process, BooleanSupplier isPaused, LongSupplier dataBytes) {}
 
@@ -80,9 +80,9 @@ public final class ProgramNode {
     }
 
     /**
-     * Waits until the program takes requests, and opens the node's port unless it has ended.
+     * Waits until the program accepts requests, and then opens the node's port unless the process has exited.
      *
-     * @return null, or why it is of no use, in a sentence or two
+     * @return one or two sentences that explain why the node is unusable, or null if there is no such problem
      */
     public String open(long limitMs) throws InterruptedException {
         String problem = stage.conduct().awaitReady(this, limitMs);
@@ -96,12 +96,12 @@ public final class ProgramNode {
         }
     }
 
-    /** Why the process must be ended, in a sentence; null: it may go on. */
+    /** Returns a sentence that explains why the process must be terminated, or null if it may keep running. */
     public String objection() {
         return stage.conduct().objection(this);
     }
 
-    /** The process has ended. */
+    /** Closes the node's port and removes the node from the program host. Called after the process has exited. */
     public void leave() {
         server.stopAccepting();
         stage.loop()
@@ -171,7 +171,7 @@ public final class ProgramNode {
         }
     }
 
-    /** Answers of the same moment go out together. */
+    /** Queues a response and schedules a flush, so that responses produced at the same time are sent in one batch. */
     private void answer(PendingRequest pending, Response response) {
         pending.answer(
                 response instanceof Response.Value && pending.isDoorFull() ? PendingRequest.DOOR_FULL : response);

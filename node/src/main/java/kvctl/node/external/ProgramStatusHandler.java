@@ -10,11 +10,16 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
-/** Answers for a program what kvctl's own nodes say of themselves, as far as the program has told it. */
+/**
+ * Handles status and metadata requests on behalf of an external program, using the state that the program has reported.
+ */
 record ProgramStatusHandler(ProgramHost stage, ProgramNode actor) {
     private static final int TEXT_CHARS = 40;
 
-    /** Nothing is known of its room, so it never counts as full. */
+    /**
+     * The storage status reported for every external program. Its free disk space is unknown, so it is never reported
+     * as full.
+     */
     private static final NodeStatus.Store STORE = new NodeStatus.Store(true, 0, 100, 0, 0, 0);
 
     Response answer(Request request) {
@@ -75,7 +80,10 @@ record ProgramStatusHandler(ProgramHost stage, ProgramNode actor) {
         return Math.max(0, actor.belief().last());
     }
 
-    /** An entry 0 only saves a program the case of an empty log. */
+    /**
+     * Returns the first log index to display. An entry at index 0 is skipped, because programs use it only as a
+     * sentinel to avoid an empty log.
+     */
     private long first() {
         return actor.belief().log() == null
                 ? last() + 1

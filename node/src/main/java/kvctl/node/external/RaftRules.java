@@ -7,35 +7,45 @@ import kvctl.node.external.ReportedRaftState.Item;
 import kvctl.protocol.Role;
 
 /**
- * Holds what the programs of a cluster believe against the rules of Raft (Figures 2 and 3 of the paper). It sees only what they
- * say, so it may miss a break. What one node says comes in order, but not what different nodes say, and no rule depends on that.
- * It has no threads, clocks or dice.
+ * Checks the states that external programs report against Raft's safety rules (Figures 2 and 3 of the Raft paper). It
+ * sees only what the programs report, so it may miss a violation. The reports of one node arrive in order. Reports of
+ * different nodes may not, and no check depends on their order. The class uses no threads, clocks or randomness.
  */
 final class RaftRules {
-    /** Of terms, and of indexes. */
+    /** Maximum number of terms, and of log indexes, that the checker remembers. */
     private static final int REMEMBERED = 50_000;
 
     private static final int TEXT_CHARS = 60;
 
-    /** An entry as a node had it. @param termBefore of the entry before it; negative: the node did not say */
+    /**
+     * A log entry as a node reported it.
+     *
+     * @param previousTerm the term of the preceding entry, or a negative value if the node did not report it
+     */
     private record Seen(String node, Item item, long termBefore) {}
 
-    /** @param inTerm that of the node when it said so; the entry was committed in it or earlier */
+    /**
+     * A log entry that a node reported as committed.
+     *
+     * @param reportedInTerm the node's term at the time of the report; the entry was committed in that term or earlier
+     */
     private record Committed(String node, Item item, long inTerm) {}
 
     private final TreeMap<Long, String> leaders = new TreeMap<>();
 
-    /** By index, then by term. */
+    /** The log entries reported so far, keyed by index and then by term. */
     private final TreeMap<Long, Map<Long, Seen>> entries = new TreeMap<>();
 
     private final TreeMap<Long, Committed> committed = new TreeMap<>();
 
-    /** The last belief of each node in which it had voted. */
+    /** For each node, the most recent reported state that contained a vote. */
     private final Map<String, ReportedRaftState> votes = new HashMap<>();
 
     /**
-     * @param before what the node believed until now; {@link ReportedRaftState#UNTOLD} after a start
-     * @return the rule that it breaks, in a sentence or two; null: none
+     * Records a node's reported state and checks it against all earlier reports.
+     *
+     * @param previous the node's previous state, or {@link ReportedRaftState#UNTOLD} if it has just started
+     * @return one or two sentences that describe the violation, or null if there is none
      */
     String broken(String node, ReportedRaftState before, ReportedRaftState now) {
         String[] breaks = {

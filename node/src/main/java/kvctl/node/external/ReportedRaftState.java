@@ -8,18 +8,21 @@ import java.util.Locale;
 import kvctl.protocol.Role;
 
 /**
- * What a program says of itself, by a message of the type {@code state} to {@code kvctl}.
+ * The Raft state that an external program reports by sending a message of type {@code state} to {@code kvctl}.
  *
- * @param term 0 also if it does not say; no node leads or votes in that term
- * @param commit index of its last committed entry; below {@code first}: none, or it does not say
- * @param first index of the first entry of {@code log}
- * @param log the end of its log, or all of it; null: it does not say
- * @param vote node that has its vote of this term; empty: none; null: it does not say
+ * @param term the current term, or 0 if it was not reported; no node leads or votes in term 0
+ * @param commitIndex the index of the last committed entry; a value below {@code firstIndex} means none or not reported
+ * @param firstIndex the index of the first entry in {@code log}
+ * @param log the whole log or a suffix of it, or null if it was not reported
+ * @param vote the node voted for in this term, an empty string if there is none, or null if it was not reported
  */
 record ReportedRaftState(Role role, long term, long commit, long first, List<Item> log, String vote) {
     static final ReportedRaftState UNTOLD = new ReportedRaftState(Role.UNTOLD, 0, 0, 1, null, null);
 
-    /** An entry of the log. Many are remembered, so only the beginning of its text is kept, and a hash of all of it. */
+    /**
+     * A reported log entry. Many entries are retained, so each stores only the start of its text and a hash of the full
+     * text.
+     */
     record Item(long term, String text, int hash) {
         private static final int TEXT_CHARS = 60;
 
@@ -28,7 +31,11 @@ record ReportedRaftState(Role role, long term, long commit, long first, List<Ite
         }
     }
 
-    /** @throws MaelstromMessage.Malformed if a field is not what it should be */
+    /**
+     * Parses the body of a {@code state} message.
+     *
+     * @throws MaelstromMessage.Malformed if a field is invalid
+     */
     static ReportedRaftState of(JsonNode body) throws MaelstromMessage.Malformed {
         Role role = Role.of(body.path("role").asText().toLowerCase(Locale.ROOT).replace('_', '-'));
         if (!List.of(Role.LEADER, Role.FOLLOWER, Role.CANDIDATE, Role.PRE_CANDIDATE)
@@ -45,7 +52,10 @@ record ReportedRaftState(Role role, long term, long commit, long first, List<Ite
                 vote.isMissingNode() ? null : vote.isNull() ? "" : vote.asText());
     }
 
-    /** Programs that count from 0 have -1 for none. */
+    /**
+     * Parses an optional integer field. The value -1 is accepted, because programs with zero-based indexes use it to
+     * mean none.
+     */
     private static long number(JsonNode body, String name, long otherwise) throws MaelstromMessage.Malformed {
         JsonNode number = body.path(name);
         if (number.isMissingNode() || number.isNull()) {
@@ -74,7 +84,7 @@ record ReportedRaftState(Role role, long term, long commit, long first, List<Ite
         return log;
     }
 
-    /** The same text on every node, in whatever order its maps have their fields. */
+    /** Formats JSON with its object fields sorted, so that equal values give the same text on every node. */
     private static String sorted(JsonNode json) {
         if (json.isValueNode() || json.isMissingNode()) {
             return json.toString();
@@ -89,12 +99,12 @@ record ReportedRaftState(Role role, long term, long commit, long first, List<Ite
         return "{" + String.join(",", parts) + "}";
     }
 
-    /** Index of its last entry. */
+    /** Returns the index of the last log entry, or the commit index if no log was reported. */
     long last() {
         return log == null ? Math.max(0, commit) : first + log.size() - 1;
     }
 
-    /** Null if it does not tell of that entry. */
+    /** Returns the log entry at the given index, or null if the report does not include it. */
     Item at(long index) {
         return log == null || index < first || index > last() ? null : log.get((int) (index - first));
     }
