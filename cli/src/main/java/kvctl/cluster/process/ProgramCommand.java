@@ -18,15 +18,18 @@ import kvctl.node.external.LoggedMessage;
 import kvctl.node.topology.Topology;
 
 /**
- * The command that starts the program of one node, and what is to be said when it has ended.
+ * The shell command that starts the external program of one node. It can also explain why the program exited.
  *
- * @param line for {@code /bin/sh}
- * @param folder where it runs
+ * @param line the command line for {@code /bin/sh}
+ * @param workingDir the directory in which the command runs
  */
 public record ProgramCommand(String line, String folder) {
     static final String HINT = "\nhint: ";
 
-    /** The name, with the dollar that makes it a variable of the shell. */
+    /**
+     * Matches a placeholder such as <code>{name}</code>. A preceding dollar sign is captured too, because it makes the
+     * text a shell variable instead.
+     */
     private static final Pattern PLACE = Pattern.compile("(\\$?)\\{([a-z]+)}");
 
     private static final Pattern WORD = Pattern.compile("'([^']*)'|\"([^\"]*)\"|(\\S+)");
@@ -34,13 +37,18 @@ public record ProgramCommand(String line, String folder) {
     private static final int NOT_EXECUTABLE = 126;
     private static final int NOT_FOUND = 127;
     private static final int SIGNALS = 128;
-    /** The system tells the start of a process to the second. */
+    /** The tolerance for process start times, which the operating system reports only to the second. */
     private static final long START_SLACK_MS = 1_000;
 
     private static final int HEAD_BYTES = 512;
     private static final int WORDS_CHARS = 200;
 
-    /** @param ofStage words that only a running stage knows; their places stay as they are without them */
+    /**
+     * Creates a node's command by substituting the placeholders in the topology's program command.
+     *
+     * @param hostValues placeholder values that only a running program host knows; placeholders without a value are
+     *     left unchanged
+     */
     public static ProgramCommand of(
             ClusterDir dir, Topology topology, Topology.Node node, Map<String, String> ofStage) {
         Map<String, String> words = new HashMap<>(ofStage);
@@ -57,7 +65,10 @@ public record ProgramCommand(String line, String folder) {
                 .toList();
     }
 
-    /** The program or script that a cluster's command begins with, if it was written after a node that runs it was started. */
+    /**
+     * Returns the executable or script at the start of the cluster's program command, if it was modified after a
+     * running node was started.
+     */
     public static Optional<String> changedFile(ClusterDir dir, Topology topology) {
         long startMs = topology.nodes().stream()
                 .flatMap(node -> dir.run(node.name()).filter(run -> run.now().alive()).stream())
@@ -75,7 +86,10 @@ public record ProgramCommand(String line, String folder) {
                 .findFirst();
     }
 
-    /** Each place that has a word gets it, so that the shell takes it as it is, also between quotes. */
+    /**
+     * Replaces each placeholder that has a value, quoting the value so that the shell reads it literally even if the
+     * placeholder is inside quotes.
+     */
     static String filled(String command, Map<String, String> words) {
         return PLACE.matcher(command).replaceAll(place -> {
             String word = place.group(1).isEmpty() ? words.get(place.group(2)) : null;
@@ -87,7 +101,7 @@ public record ProgramCommand(String line, String folder) {
         });
     }
 
-    /** The quote that is open at the end of a text; 0: none. */
+    /** Returns the shell quote character that is still open at the end of the text, or 0 if there is none. */
     private static char openQuote(String text) {
         char open = 0;
         boolean isEscaped = false;
@@ -101,16 +115,17 @@ public record ProgramCommand(String line, String folder) {
         return open;
     }
 
-    /** So that a shell reads it back as it is. */
+    /** Quotes a string, if necessary, so that a shell reads it literally as one argument. */
     public static String quoted(String word) {
         return word.matches("[A-Za-z0-9_./:=,+@-]+") ? word : "'" + word.replace("'", "'\\''") + "'";
     }
 
     /**
-     * Why it has ended, although nobody asked for that: one line, and a second one that begins with {@link #HINT} if a command helps.
+     * Describes why the program exited unexpectedly. The result is one line, followed by {@link #HINT_SEPARATOR} and a
+     * second line if a command can fix the problem.
      *
-     * @param hasBegun it took requests
-     * @param log its last lines on standard error
+     * @param wasReady whether the program had become ready to accept requests
+     * @param log the last lines that the program wrote to standard error
      */
     String whyEnded(String node, int code, boolean hasBegun, List<String> log) {
         String cause = hasBegun ? null : causeInFiles(code);
@@ -131,7 +146,10 @@ public record ProgramCommand(String line, String folder) {
         return LoggedMessage.shown(text.strip(), WORDS_CHARS);
     }
 
-    /** What the shell's own words for it would hide; null if there is nothing of that kind. */
+    /**
+     * Looks for a problem with the program's files that the shell's error message would obscure, such as Windows line
+     * endings. Returns a description, or null if none is found.
+     */
     private String causeInFiles(int code) {
         if (!Files.isDirectory(Path.of(folder))) {
             return "its folder " + folder + " is gone";
@@ -174,7 +192,7 @@ public record ProgramCommand(String line, String folder) {
                 : "the first line of " + program + " names " + shown(interpreter) + ", which does not exist";
     }
 
-    /** Of a text file; empty if there is none. */
+    /** Returns the first line of a text file, or an empty string if the file is missing, unreadable or binary. */
     private String firstLine(String name) {
         Path file = Path.of(folder).resolve(name);
         if (!Files.isRegularFile(file)) {

@@ -14,7 +14,10 @@ import kvctl.cluster.view.Poll;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/** Has a cluster's stage start the program of a node, and starts the stage if it does not run. The caller holds the cluster's lock. */
+/**
+ * Starts a node's external program through the cluster's program host, launching the host first if it is not running.
+ * The caller must hold the cluster's lock.
+ */
 final class ProgramHostLauncher {
     private static final long STEP_MS = 5;
     private static final long START_MS = 60_000;
@@ -28,7 +31,11 @@ final class ProgramHostLauncher {
         this.stage = ProgramHostDir.of(dir);
     }
 
-    /** @param java the words that start a Java machine */
+    /**
+     * Requests the program host to start a node's program, and waits until the host has started it.
+     *
+     * @param jvmCommand the executable and options with which to launch the host's JVM
+     */
     Started start(String node, List<String> java) throws IOException {
         ClusterDir.createDirectories(stage.root());
         Optional<ProcessRef> running = stage.process();
@@ -46,7 +53,7 @@ final class ProgramHostLauncher {
     private ProcessRef begin(List<String> java) throws IOException {
         Files.write(stage.outFile(), new byte[0]);
         for (var node : dir.endpoints().nodes()) {
-            Files.deleteIfExists(stage.startFile(node.name())); // Of a command that was ended in between.
+            Files.deleteIfExists(stage.startFile(node.name())); // Left by an interrupted command.
         }
         List<String> main = List.of("-cp", NodeLauncher.jar().toString(), ProgramHostMain.class.getName());
         ProcessBuilder builder = new ProcessBuilder("/bin/sh", "-c", NodeLauncher.SESSION, "sh");
@@ -58,7 +65,10 @@ final class ProgramHostLauncher {
         return process;
     }
 
-    /** Only the stage hears how it ends, and writes that down when it has said why. */
+    /**
+     * An external program started by the program host. Only the host, as the parent process, receives the exit code. It
+     * writes the code to the exit file after reporting the reason for the exit.
+     */
     private record OnStage(long pid, Path exitFile, ProcessRef stage) implements Started {
         @Override
         public OptionalInt exitCode(long waitMs) {
@@ -73,7 +83,8 @@ final class ProgramHostLauncher {
                     return OptionalInt.of(Integer.parseInt(words[1]));
                 }
             } catch (IOException e) {
-                return isOrphan ? OptionalInt.of(KILLED) : OptionalInt.empty(); // None has ended yet.
+                // No process of this node has exited yet.
+                return isOrphan ? OptionalInt.of(KILLED) : OptionalInt.empty();
             }
             return isOrphan ? OptionalInt.of(KILLED) : OptionalInt.empty();
         }

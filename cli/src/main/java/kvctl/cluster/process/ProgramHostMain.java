@@ -23,9 +23,9 @@ import kvctl.node.external.tcp.TcpProgramDriver;
 import kvctl.node.topology.Topology;
 
 /**
- * The process that runs the programs of one cluster, from the first start of a node until the cluster is brought down, its files
- * are deleted, or the command that it was tied to has ended. Commands signal the programs themselves, and ask for starts by files
- * ({@link ProgramHostDir}).
+ * The entry point of the program host, the process that runs a cluster's external programs. It runs from the first node
+ * start until the cluster is brought down, its files are deleted, or the launcher that it is tied to exits. Commands
+ * signal the programs directly, and request starts by creating files in the {@link ProgramHostDir}.
  */
 public final class ProgramHostMain {
     private static final long STEP_MS = 20;
@@ -36,7 +36,7 @@ public final class ProgramHostMain {
     private final Topology topology;
     private final ProgramHost stage;
 
-    /** Null unless the programs have ports of their own. */
+    /** The programs' port assignments, or null unless the programs listen on their own ports. */
     private final ProgramPorts ports;
 
     private final Map<String, ProgramRun> runs = new ConcurrentHashMap<>();
@@ -54,7 +54,11 @@ public final class ProgramHostMain {
                 ports == null ? null : made -> new TcpProgramDriver(made, ports));
     }
 
-    /** @param args the cluster's directory */
+    /**
+     * Runs the program host.
+     *
+     * @param args a single argument, the cluster's directory
+     */
     public static void main(String[] args) throws IOException {
         Locale.setDefault(Locale.ROOT); // Other programs parse the output, so it must not depend on the locale.
         NodeMain.prepareForPrograms();
@@ -64,7 +68,11 @@ public final class ProgramHostMain {
         System.exit(0);
     }
 
-    /** @return true if it is time to end */
+    /**
+     * Handles pending start requests and periodically checks whether the host is still needed.
+     *
+     * @return true if the host should exit
+     */
     private boolean step() throws IOException {
         for (Topology.Node node : topology.nodes()) {
             Path wish = ProgramHostDir.of(dir).startFile(node.name());
@@ -78,7 +86,11 @@ public final class ProgramHostMain {
         return ++steps % STEPS_A_LOOK == 0 && !isWanted();
     }
 
-    /** The command that brings the cluster down forgets its launch first, and then gives the programs their time to stop. */
+    /**
+     * Returns true if the host should keep running. The command that brings the cluster down deletes the launch file
+     * first and then gives the programs time to stop, so without that file the host keeps running until they have
+     * exited.
+     */
     private boolean isWanted() {
         Optional<Launch> launch = dir.launch();
         return launch.isEmpty()
@@ -89,7 +101,10 @@ public final class ProgramHostMain {
                         .isEmpty();
     }
 
-    /** Programs that are left when this process is gone are killed by their guards. */
+    /**
+     * Stops the programs gracefully and closes the host. Any program that outlives this process is killed by its guard
+     * shell.
+     */
     private void end() {
         try {
             new ProcessManager(dir).stop(List.copyOf(runs.keySet()), STOP_MS);

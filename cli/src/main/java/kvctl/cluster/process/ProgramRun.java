@@ -23,16 +23,17 @@ import kvctl.node.external.ProgramNode;
 import kvctl.node.topology.Topology;
 
 /**
- * One process of a program, from its start until all that it has started is gone. It leads a group of processes. A small shell of
- * its own kills that group as soon as the pipe from here is closed, which the system does however this process ends.
+ * Supervises one run of an external program, from its start until it and all of its child processes have exited. The
+ * program leads its own process group. A guard shell kills that group as soon as its pipe from this JVM is closed,
+ * which the operating system does however this JVM exits.
  */
 final class ProgramRun {
     private static final String GUARD = "read -r end; kill -s KILL -- \"-$1\" 2>/dev/null";
 
-    /** Standard error is kept in two files of this size. */
+    /** The size at which the program's log is rotated. The current and the previous file are kept. */
     private static final long LOG_BYTES = 10 << 20;
 
-    /** The time for a script's children to end in order, when the script has ended. */
+    /** The time that a script's child processes get to exit cleanly after the script has exited. */
     private static final long CHILDREN_MS = 1_000;
 
     private static final long LOOK_MS = 2_000;
@@ -48,7 +49,7 @@ final class ProgramRun {
     private final InputStream logged;
     private final Thread logger = new Thread(this::log);
 
-    /** Parts its log from that of the process before. */
+    /** The line that separates this run's log output from that of the previous run. */
     private final String mark =
             "--- started again at " + ProgramDiagnostic.timeOfDay(System.currentTimeMillis()) + " ---";
 
@@ -77,7 +78,11 @@ final class ProgramRun {
         return builder;
     }
 
-    /** Starts it and records its process. @param words for its command, from the stage */
+    /**
+     * Starts a node's program and records its process in the node's run file.
+     *
+     * @param hostValues the program host's values for placeholders in the command
+     */
     static ProgramRun start(
             ClusterDir dir, Topology topology, Topology.Node node, Map<String, String> words, ProgramHost stage)
             throws IOException {
@@ -96,7 +101,7 @@ final class ProgramRun {
         return run;
     }
 
-    /** Nothing is left of it, so that the node can be started again. */
+    /** Returns true once all processes of this run have exited, so that the node can be started again. */
     boolean isOver() {
         return isOver;
     }
@@ -151,7 +156,7 @@ final class ProgramRun {
                     .mapToLong(File::length)
                     .sum();
         } catch (IOException | UncheckedIOException e) {
-            return 0; // The program is just changing them.
+            return 0; // The program is modifying its files concurrently.
         }
     }
 
@@ -165,7 +170,10 @@ final class ProgramRun {
         Files.writeString(NodeLauncher.outFile(dir, node), why + "\n", StandardOpenOption.APPEND);
     }
 
-    /** Reads on when the disk takes nothing, or the program would stand still. */
+    /**
+     * Copies the program's output to its log file. If writing fails, the output is still read and discarded, because
+     * the program would otherwise block on a full pipe.
+     */
     private void log() {
         Path file = NodeLauncher.logFile(dir, node);
         try (InputStream errors = logged) {
@@ -181,7 +189,11 @@ final class ProgramRun {
         }
     }
 
-    /** @return true if the file is full; false if there is no more to come */
+    /**
+     * Appends the program's output to the log file until the file reaches its size limit or the stream ends.
+     *
+     * @return true if the file is full, false if the stream has ended
+     */
     private boolean fill(Path file, InputStream errors) throws IOException {
         byte[] chunk = new byte[1 << 16];
         try (OutputStream out = Files.newOutputStream(file, StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {

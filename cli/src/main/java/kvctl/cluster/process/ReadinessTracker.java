@@ -17,18 +17,25 @@ import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 
 /**
- * The groups of nodes that were started, by what all nodes say at one moment: which of them are still waited for, and
- * where waiting does not help.
+ * Evaluates one status poll during startup to determine which groups of the started nodes are not ready yet, and
+ * whether waiting longer can help.
  *
- * @param map the newest
- * @param started names of the nodes that were started, which all answer
- * @param running names of all nodes whose processes run
+ * @param map the newest shard map
+ * @param started the names of the nodes that were started, all of which responded
+ * @param running the names of all nodes whose processes are running
  */
 public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started, Set<String> running) {
-    /** @param what misses a leader; names of groups follow, and then why, with what parts it from them */
+    /**
+     * The reason why groups have no reachable leader, as the two parts of a message that surround the group names.
+     *
+     * @param prefix the text before the group names, which states the problem
+     * @param suffix the text after the group names, which gives the cause and starts with a separator
+     */
     private record Obstacle(String what, String why) {}
 
-    /** Those without a leader, or with one that a started node does not follow yet. */
+    /**
+     * Returns the groups of the started nodes that have no leader, or whose leader a started node does not follow yet.
+     */
     public List<ShardMap.Group> open() {
         return map.groups().stream()
                 .filter(group -> own(group).stream().anyMatch(node -> isOpen(group, node)))
@@ -58,7 +65,7 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
         return members(group).stream().filter(started::contains).toList();
     }
 
-    /** What the open groups lack, for who has waited long enough. */
+    /** Describes what the pending groups are still missing, for the timeout error. */
     public String missing() {
         List<String> leaderless = open().stream()
                 .map(ShardMap.Group::name)
@@ -74,10 +81,12 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
     }
 
     /**
-     * What keeps the leaders of the open groups away, in some words each; empty if one of them may still come.
+     * Returns short descriptions of what prevents the pending groups from getting a reachable leader, or an empty list
+     * if any of them may still get one.
      *
-     * @param faults that are in force
-     * @param isLate a fault that only slows things down has had its time, too
+     * @param faults the active faults
+     * @param timedOut true if the wait has timed out, in which case faults that only slow things down also count as
+     *     causes
      */
     public List<String> obstacles(List<FaultStatus> faults, boolean isLate) {
         Map<Obstacle, List<String>> found = new LinkedHashMap<>();
@@ -95,7 +104,10 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
                 .toList();
     }
 
-    /** A node has a replica that the group is not to keep: those before may still decide. */
+    /**
+     * Returns true if the group's membership is changing: a node that is not a member in the shard map still has a
+     * replica, so the previous members may still elect a leader.
+     */
     private boolean isOnItsWay(ShardMap.Group group) {
         return survey.answers().keySet().stream()
                 .anyMatch(node -> !members(group).contains(node) && survey.replica(node, group.name()) != null);
@@ -116,7 +128,8 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
         if (waiting.stream().anyMatch(node -> isCopying(group, node))) {
             return null;
         }
-        // Those who have to reach each other: a majority, or each that waits and its leader.
+        // The sets of nodes that need connectivity: a majority of the voters if there is no leader, otherwise each
+        // waiting node and its leader.
         List<List<Integer>> bonds = leader == null
                 ? List.of(able.stream().map(this::id).toList())
                 : waiting.stream().map(node -> List.of(id(node), id(leader))).toList();
@@ -135,7 +148,10 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
                 "; " + Partitions.inForce(guilty));
     }
 
-    /** It can vote. Who runs and does not answer is busy. */
+    /**
+     * Returns true if the node can vote in the group. A node that is running but does not respond is assumed to be busy
+     * and counts as a voter.
+     */
     private boolean isAble(ShardMap.Group group, String node) {
         NodeStatus.Replica replica = survey.replica(node, group.name());
         boolean answers = survey.answers().containsKey(node);
@@ -144,8 +160,9 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
     }
 
     /**
-     * It gets back what it had. Of a node that keeps its data on disk somebody waits to hear that it has everything: who
-     * repairs it.
+     * Returns true if the node is recovering lost data and is worth waiting for. A node that stores its data on disk is
+     * awaited even if it knows no leader, because the user who is repairing it expects confirmation that the recovery
+     * is complete.
      */
     private boolean isCopying(ShardMap.Group group, String node) {
         NodeStatus.Replica replica = survey.replica(node, group.name());

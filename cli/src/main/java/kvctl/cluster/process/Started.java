@@ -3,14 +3,16 @@ package kvctl.cluster.process;
 import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
 
-/** The process of a node that this command has had started. */
+/** A handle to a node process that the current command started, either directly or through the program host. */
 public interface Started {
     long pid();
 
-    /** Empty if it still runs after {@code waitMs}. */
+    /**
+     * Waits up to {@code waitMs} for the process to exit and returns its exit code, or empty if it is still running.
+     */
     OptionalInt exitCode(long waitMs);
 
-    /** One that this process has started itself. */
+    /** A node process that is a direct child of this JVM. */
     record Child(Process process) implements Started {
         @Override
         public long pid() {

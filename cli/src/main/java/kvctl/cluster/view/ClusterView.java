@@ -17,16 +17,22 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Voice;
 
 /**
- * The cluster as its nodes describe it, all asked at the same time.
+ * A snapshot of the cluster's status, obtained by querying all nodes concurrently.
  *
- * @param nodes in the order of the map
- * @param inForce what the {@link #faults} do
+ * @param nodes the result for each node, in shard map order
+ * @param activeFaults the details of the faults that {@link #faultIds} lists
  */
 public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inForce) {
-    /** Most time that one node is given: a look at all of them should not wait long for a silent one. */
+    /**
+     * The default timeout for each node. It is short so that one unresponsive node does not delay the whole status
+     * poll.
+     */
     public static final long NODE_MS = 1_000;
 
-    /** On a busy machine it takes a while until the next leader is followed, and so does the answer of a node. */
+    /**
+     * How long to allow for an election. On a busy machine, it can take a while for replicas to follow the new leader
+     * and for nodes to respond.
+     */
     public static final long ELECTION_MS = 10_000;
 
     public ClusterView(ShardMap map, List<Node> nodes) {
@@ -34,10 +40,11 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
     }
 
     /**
-     * One node.
+     * The result of querying one node for its status.
      *
-     * @param status null if it did not answer
-     * @param problem why not; null if it did
+     * @param info the node's entry in the shard map
+     * @param status the node's status, or null if it did not respond
+     * @param problem the reason why the node did not respond, or null if it did
      */
     public record Node(ShardMap.Node place, NodeStatus status, KvException problem) {
         public boolean isUp() {
@@ -45,7 +52,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
         }
 
         /**
-         * Of a replica that answers and does not follow its group's leader, its role and term; null if it is with it.
+         * Returns {@code GROUP:ROLE:TERM} for this node's replica if it does not follow the group's leader. Returns
+         * null if it does, if the group has no leader, or if the node reported no such replica.
          */
         public String apart(int groupId, int leaderId) {
             NodeStatus.Replica replica = replica(groupId);
@@ -64,12 +72,19 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
         }
     }
 
-    /** Asks every node of the map. Completes with a {@link KvException} only if not even the map is known. */
+    /**
+     * Queries the status of every node in the shard map. The future fails with a {@link KvException} only if the map
+     * cannot be fetched and {@code fallbackMap} is null.
+     */
     public static CompletableFuture<ClusterView> ask(KvClient client, ShardMap known) {
         return ask(client, known, NODE_MS);
     }
 
-    /** As above. @param nodeMs most time that one node is given */
+    /**
+     * Queries the status of every node in the shard map, using {@code fallbackMap} if the map cannot be fetched.
+     *
+     * @param nodeTimeoutMs the timeout for each node
+     */
     public static CompletableFuture<ClusterView> ask(KvClient client, ShardMap known, long nodeMs) {
         return client.mapAsync()
                 .exceptionally(error -> {
@@ -103,10 +118,10 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
     }
 
     /**
-     * Asks all nodes that are up at the same time.
+     * Sends a request concurrently to all nodes that are up.
      *
-     * @param question gets the id of a node
-     * @return the answers by node id, in the order of the map; a node that gives none, or null, is missing
+     * @param request sends the request to the node with the given id
+     * @return the responses by node id, in shard map order; nodes whose request fails or returns null are omitted
      */
     public <T> CompletableFuture<Map<Integer, T>> askEach(IntFunction<CompletableFuture<T>> question) {
         Map<Integer, CompletableFuture<T>> asked = new LinkedHashMap<>();
@@ -122,25 +137,31 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
                 });
     }
 
-    /** The same by the names of the nodes. */
+    /** Converts a map keyed by node id to one keyed by node name, preserving its order. */
     public <T> Map<String, T> byName(Map<Integer, T> byId) {
         Map<String, T> named = new LinkedHashMap<>();
         byId.forEach((id, each) -> named.put(node(id).place().name(), each));
         return named;
     }
 
-    /** The releases that the nodes run, by node id. Those are missing that do not answer or are too old to tell. */
+    /**
+     * Fetches the release that each node runs, by node id. Nodes that do not respond or are too old to report their
+     * release are omitted.
+     */
     public CompletableFuture<Map<Integer, String>> versions(KvClient client, long nodeMs) {
         return askEach(id -> client.versionAsync(id, nodeMs));
     }
 
-    /** The node that leads the group by its own word, of two the one with the higher term; null if none does. */
+    /**
+     * Returns the node that reports itself as the group's leader, or null if none does. If several do, the one with the
+     * highest term is returned.
+     */
     public Node leader(int groupId) {
         Integer leaderId = Voice.leader(replicas(groupId));
         return leaderId == null ? null : node(leaderId);
     }
 
-    /** The group's replicas whose nodes answer, by node id. */
+    /** Returns the group's replicas on the nodes that responded, by node id. */
     private Map<Integer, NodeStatus.Replica> replicas(int groupId) {
         Map<Integer, NodeStatus.Replica> replicas = new LinkedHashMap<>();
         for (Node node : nodes) {
@@ -152,12 +173,12 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
         return replicas;
     }
 
-    /** What the group can still decide. */
+    /** Returns the group's quorum health: whether it can commit writes, and how many more nodes it can lose. */
     public QuorumHealth quorum(ShardMap.Group group) {
         return QuorumHealth.of(group, replicas(group.groupId()), Partitions.rules(inForce, false));
     }
 
-    /** The leader's id, 0 if there is none. */
+    /** Returns the node id of the group's leader, or 0 if there is none. */
     public int leaderId(int groupId) {
         Node leader = leader(groupId);
         return leader == null ? 0 : leader.place().nodeId();
@@ -172,7 +193,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
         return null;
     }
 
-    /** Ids of the faults that are in force on any node. */
+    /** Returns the ids of the faults that are active on any node. */
     public List<String> faults() {
         return nodes.stream()
                 .filter(Node::isUp)
@@ -182,9 +203,10 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
     }
 
     /**
-     * The faults that keep a majority of the group from each other, though enough of its nodes answer; empty if none do.
+     * Returns the faults that prevent a majority of the group from communicating even though enough of its nodes
+     * respond, or an empty list if there are none.
      *
-     * @param isLate those that only slow things down count, too
+     * @param includeSlowdowns whether faults that only slow things down also count
      */
     public List<FaultStatus> walls(ShardMap.Group group, boolean isLate) {
         List<Integer> able = group.nodeIds().stream()
@@ -200,10 +222,10 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
         return (int) nodes.stream().filter(Node::isUp).count();
     }
 
-    /** Shards whose group has a leader. */
+    /** Returns the number of shards whose group has a leader. */
     public int servedShards() {
         if (map.isOfPrograms() && quorum(map.groups().get(0)).isUntold()) {
-            return 1; // Nobody knows better.
+            return 1; // The external program reports no roles, so assume that it serves its shard.
         }
         int served = 0;
         for (int groupId : map.shardGroups()) {
@@ -212,24 +234,27 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
         return served;
     }
 
-    /** The controller first, then the others in the order of their ids. */
+    /** Returns all groups in id order, which puts the controller first. */
     public List<ShardMap.Group> groups() {
         return map.groups().stream()
                 .sorted(Comparator.comparingInt(ShardMap.Group::groupId))
                 .toList();
     }
 
-    /** Groups most of whose disks are lost. */
+    /** Returns the groups that have no leader because too many of their replicas lost their data. */
     public LostQuorums lost() {
         return LostQuorums.of(this);
     }
 
-    /** Every node answers, every group (the controller too) has a leader, and all its replicas follow it closely. */
+    /**
+     * Returns true if every node responds, every group including the controller has a leader, and all replicas follow
+     * their leader without needing a snapshot or recovery.
+     */
     public boolean isHealthy() {
         return unhealthy() == null;
     }
 
-    /** What a node lacks to be of full use, by its own word; null if nothing. */
+    /** Returns the reason why a node is not ready according to its own status, or null if it is ready. */
     public static String unready(NodeStatus status) {
         for (NodeStatus.Replica replica : status.replicas()) {
             if (replica.lacksLeader()) {
@@ -242,7 +267,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
         return null;
     }
 
-    /** What is missing; null if nothing is. */
+    /** Returns the reason why the cluster is unhealthy, or null if it is healthy. */
     public String unhealthy() {
         for (Node node : nodes) {
             if (!node.isUp()) {
@@ -263,7 +288,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
                 if (replica == null
                         || replica.leaderId() != leaderId
                         || Partitions.silence(
-                                Partitions.rules(inForce, false), leaderId, nodeId)) { // It will notice that soon.
+                                Partitions.rules(inForce, false), leaderId, nodeId)) {
+                                    // The follower will soon notice that it is cut off.
                     return (node == null ? "node " + nodeId : node.place().name()) + " does not follow "
                             + leader.place().name() + " in " + group.name();
                 }

@@ -10,12 +10,12 @@ import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 
 /**
- * Groups that have no leader because too few of their nodes remember what they held. They never will again, unless a node
- * that does not answer does.
+ * The groups that cannot elect a leader because too few of their replicas still have their data. The loss is permanent
+ * unless an unresponsive node turns out to have the data.
  *
- * @param groups their names
- * @param keepers for each of them that holds keys, the node with the most of what is left; empty if nothing is
- * @param silent nodes of these groups that do not answer: what they have is not known
+ * @param groups the names of the affected groups
+ * @param survivors for each affected data group, the node with the most recent remaining copy; empty if no copy remains
+ * @param unresponsive the members of these groups that do not respond, so that it is unknown what data they have
  */
 public record LostQuorums(List<String> groups, List<String> keepers, List<String> silent) {
     static LostQuorums of(ClusterView view) {
@@ -53,7 +53,10 @@ public record LostQuorums(List<String> groups, List<String> keepers, List<String
         return view.nodes().stream().map(node -> node.replica(group.groupId())).filter(replica -> replica != null);
     }
 
-    /** Of these nodes the one with the most of a group's data. */
+    /**
+     * Returns the node among the given ones whose replica of the group has applied the most entries, ignoring replicas
+     * that lost their data.
+     */
     public static Optional<ClusterView.Node> keeper(List<ClusterView.Node> nodes, int groupId) {
         return nodes.stream()
                 .filter(node -> node.replica(groupId) != null && !isEmpty(node.replica(groupId)))
@@ -64,7 +67,7 @@ public record LostQuorums(List<String> groups, List<String> keepers, List<String
         return groups.isEmpty();
     }
 
-    /** No node can come back that would help. */
+    /** Returns true if a group has lost its quorum and no unresponsive node remains that could restore it. */
     public boolean isForGood() {
         return !isNothing() && silent.isEmpty();
     }
@@ -84,9 +87,9 @@ public record LostQuorums(List<String> groups, List<String> keepers, List<String
     }
 
     /**
-     * The commands that help, and what they cost.
+     * Returns a hint with the commands that recover from the loss, and a warning if they delete data.
      *
-     * @param cluster its name, or its address if it does not run on this machine
+     * @param cluster the cluster's name, or its address if it does not run on this machine
      */
     public String wayOut(String cluster) {
         if (cluster.contains(":")) {

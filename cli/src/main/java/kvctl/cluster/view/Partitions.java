@@ -10,11 +10,11 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.text.Bytes;
 
-/** Faults that were made on purpose, as far as they keep nodes from each other. Stateless. */
+/** Stateless helpers that determine which injected faults prevent nodes from communicating with each other. */
 public final class Partitions {
     private Partitions() {}
 
-    /** The faults that these nodes enforce; none of a node that does not answer. */
+    /** Fetches the faults that the given nodes enforce. Nodes that do not respond are skipped. */
     static CompletableFuture<List<FaultStatus>> ask(KvClient client, List<Integer> nodeIds, long nodeMs) {
         List<CompletableFuture<List<FaultStatus>>> asked = nodeIds.stream()
                 .map(id -> client.faultsAsync(id, new Request.ListFaults(), nodeMs)
@@ -26,7 +26,11 @@ public final class Partitions {
                         asked.stream().flatMap(each -> each.join().stream()).toList());
     }
 
-    /** @param isLate a fault that only slows things down has had its time, too */
+    /**
+     * Returns the rules of the given faults that block all messages on a link.
+     *
+     * @param includeSlowdowns true to return all rules, including those that only slow things down
+     */
     public static List<Fault> rules(Collection<FaultStatus> faults, boolean isLate) {
         return faults.stream()
                 .flatMap(fault -> fault.rules().stream())
@@ -41,13 +45,16 @@ public final class Partitions {
                 || rule instanceof Fault.Drop drop && drop.chance() == Fault.CERTAIN;
     }
 
-    /** Nothing that one node sends reaches the other one. */
+    /**
+     * Returns true if one of the blocking rules applies to the link from node {@code from} to node {@code to}, so that
+     * no message gets through.
+     */
     static boolean silence(Collection<Fault> rules, int from, int to) {
         return rules.stream()
                 .anyMatch(rule -> rule instanceof Fault.OfLink link && link.from() == from && link.to() == to);
     }
 
-    /** Those without which these nodes would reach each other. */
+    /** Returns the faults that prevent some of the given nodes from reaching each other. */
     public static List<FaultStatus> between(List<FaultStatus> faults, boolean isLate, Collection<Integer> nodeIds) {
         return faults.stream()
                 .filter(fault -> rules(List.of(fault), isLate).stream()
@@ -56,7 +63,7 @@ public final class Partitions {
                 .toList();
     }
 
-    /** Which they are, and how to end them; without a full stop at the end. */
+    /** Returns a message that lists the active faults and explains how to remove them. It has no final period. */
     public static String inForce(Collection<FaultStatus> faults) {
         List<String> names = faults.stream()
                 .map(fault -> fault.id()

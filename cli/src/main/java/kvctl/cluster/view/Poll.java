@@ -3,32 +3,41 @@ package kvctl.cluster.view;
 import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 
-/** Waiting for what nobody tells, and can only be looked for. */
+/** Polling helpers that wait for conditions for which there is no notification. */
 public final class Poll {
     private Poll() {}
 
-    /** What may be there by now. */
+    /** Supplies the current value of the state that is being polled. */
     public interface Look<T, E extends Exception> {
         T look() throws E;
     }
 
     /**
-     * Looks at once and then every so often, until that is enough or the time is over. An interrupt ends it, too, and the thread stays
-     * interrupted.
+     * Polls immediately and then every {@code intervalMs} until the value satisfies {@code isDone} or the timeout
+     * elapses. An interrupt also ends the wait, and the thread's interrupt status is preserved.
      *
-     * @return what was seen last
+     * @return the last polled value
      */
     public static <T, E extends Exception> T until(
             long limitMs, long everyMs, Look<T, E> look, Predicate<? super T> isEnough) throws E {
         return until(Time.REAL, limitMs, everyMs, look, isEnough, Poll::sleep);
     }
 
-    /** As above, until that is so. @return false if it was not in time */
+    /**
+     * Polls a condition immediately and then every {@code intervalMs} until it is true.
+     *
+     * @return false if the timeout elapsed or the thread was interrupted first
+     */
     public static <E extends Exception> boolean until(long limitMs, long everyMs, Look<Boolean, E> isSo) throws E {
         return until(limitMs, everyMs, isSo, is -> is);
     }
 
-    /** As the first. @param pause waits for so many milliseconds; false ends the waiting */
+    /**
+     * Polls until the value satisfies {@code isDone} or the timeout elapses on the given clock, and returns the last
+     * polled value.
+     *
+     * @param pause sleeps for the given number of milliseconds and returns false to end the wait
+     */
     public static <T, E extends Exception> T until(
             Time time, long limitMs, long everyMs, Look<T, E> look, Predicate<? super T> isEnough, LongPredicate pause)
             throws E {
@@ -40,7 +49,11 @@ public final class Poll {
         return seen;
     }
 
-    /** For who waits for a clock of its own. @return false if the thread was interrupted */
+    /**
+     * Sleeps in real time, for callers that run their own polling loop or use their own clock.
+     *
+     * @return false if the thread was interrupted
+     */
     public static boolean sleep(long ms) {
         try {
             Thread.sleep(ms);

@@ -21,24 +21,30 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
 
 /**
- * Asks one node for its status over a connection of its own, without retrying anything: whether the node answers is
- * just what is to be found out.
+ * Queries one node's status over a dedicated connection. Nothing is retried, because the purpose is to find out whether
+ * the node responds.
  */
 public final class Probe {
     private static final int BUFFER_BYTES = 4096;
 
     private Probe() {}
 
-    /** @param map null if the node has none yet */
+    /**
+     * The status and shard map that a node returned.
+     *
+     * @param map the node's shard map, or null if it has none yet
+     */
     public record Answer(NodeStatus status, ShardMap map) {}
 
     /**
-     * Connects, says hello and asks; blocks.
+     * Connects to the node, performs the handshake and requests its status. Blocks until the node responds or a timeout
+     * elapses.
      *
-     * @param hello names the cluster that the node must belong to
-     * @param credentials the token is shown only if the port is the node's
-     * @param timeoutMs for the connection, and again for each of the two answers
-     * @throws IOException if the node does not answer in time, or answers something else; the message is one line
+     * @param hello the handshake message, which names the cluster that the node must belong to
+     * @param credentials the credentials; the token is sent only if the port belongs to the node
+     * @param timeoutMs the timeout for connecting, and separately for each of the two responses
+     * @throws IOException if the node does not respond in time or sends an unexpected response; the message is a single
+     *     line
      */
     public static Answer ask(Hello hello, Credentials credentials, Endpoints.Node node, int timeoutMs)
             throws IOException {

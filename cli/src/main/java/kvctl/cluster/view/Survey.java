@@ -20,24 +20,24 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Voice;
 
 /**
- * What the nodes of a cluster said when they were all asked at the same time.
+ * The result of a status poll, in which the nodes of a cluster are queried concurrently.
  *
- * @param answers by node name, in topology order; nodes that did not answer are missing
- * @param map the newest shard map that one of them has; null if none answered
+ * @param answers the status of each node by name, in topology order; nodes that did not respond are omitted
+ * @param map the newest shard map that any node returned, or null if no node responded
  */
 public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
     private static final int MAX_THREADS = 16;
 
-    /** Asks nodes of a cluster of this machine. */
+    /** Polls the given nodes of a local cluster for their status, using the credentials in the cluster's directory. */
     public static Survey of(ClusterDir dir, List<Endpoints.Node> nodes, long timeoutMs) {
         Endpoints endpoints = dir.endpoints();
         return of(dir.credentials(endpoints), endpoints.clusterId(), nodes, timeoutMs);
     }
 
     /**
-     * Asks; blocks until every node answered or had its time.
+     * Polls the given nodes for their status. Blocks until every node has responded or timed out.
      *
-     * @param timeoutMs for one node
+     * @param timeoutMs the timeout for each node
      */
     public static Survey of(Credentials credentials, String clusterId, List<Endpoints.Node> nodes, long timeoutMs) {
         Hello hello = Hello.ofClient(clusterId, "kvctl cluster");
@@ -46,7 +46,7 @@ public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
         if (nodes.isEmpty()) {
             return new Survey(answers, null);
         }
-        credentials.open(); // Says here what is wrong with them.
+        credentials.open(); // Fail early if the credentials are invalid.
         ExecutorService threads = Executors.newFixedThreadPool(Math.min(nodes.size(), MAX_THREADS), Survey::daemon);
         try {
             List<Future<Probe.Answer>> asked = new ArrayList<>();
@@ -88,12 +88,15 @@ public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
         return thread;
     }
 
-    /** The newest map, or the one that the cluster began with if no node answered: groups may have come and gone. */
+    /**
+     * Returns the newest shard map, or the map of the initial topology if no node responded. The polled map is
+     * preferred because groups may have joined or left.
+     */
     public ShardMap mapOr(Topology beginning) {
         return map == null ? beginning.shardMap() : map;
     }
 
-    /** The node's replica of the group, or null if it did not answer or has none. */
+    /** Returns the node's replica of the group, or null if the node did not respond or has no such replica. */
     public NodeStatus.Replica replica(String node, String group) {
         NodeStatus status = answers.get(node);
         if (status == null) {
@@ -108,7 +111,8 @@ public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
     }
 
     /**
-     * Name of the node that leads the group by its own word; of two, the one with the higher term; null if none does.
+     * Returns the name of the node that reports itself as the group's leader, or null if none does. If several do, the
+     * one with the highest term is returned.
      */
     public String leader(String group) {
         Map<String, NodeStatus.Replica> replicas = new LinkedHashMap<>();
@@ -122,10 +126,11 @@ public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
     }
 
     /**
-     * Of a replica that is not with its group's leader {@code GROUP:ROLE:TERM}, say {@code g1:leader:3} of an old
-     * leader in a minority; null if it is, or if no node leads.
+     * Describes a replica that does not follow its group's leader as {@code GROUP:ROLE:TERM}, for example
+     * {@code g1:leader:3} for a stale leader in a minority partition. Returns null if the replica follows the leader or
+     * reports no role, or if the group has no leader.
      *
-     * @param leaderId of the group; 0: none
+     * @param leaderId the node id of the group's leader, or 0 if there is none
      */
     public static String apart(NodeStatus.Replica replica, int leaderId) {
         return leaderId == 0 || replica.leaderId() == leaderId || replica.is(Role.UNTOLD)
@@ -133,7 +138,10 @@ public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
                 : replica.group() + ":" + replica.role() + ":" + replica.term();
     }
 
-    /** As above, for each such replica of the node. */
+    /**
+     * Returns a {@code GROUP:ROLE:TERM} description of each replica on the node that does not follow its group's
+     * leader.
+     */
     public List<String> apart(String node) {
         List<String> apart = new ArrayList<>();
         for (NodeStatus.Replica replica : answers.get(node).replicas()) {
@@ -146,7 +154,7 @@ public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
         return apart;
     }
 
-    /** The groups that the node leads. */
+    /** Returns the names of the groups that the node leads. */
     public List<String> leads(String node) {
         NodeStatus status = answers.get(node);
         if (status == null) {
@@ -158,7 +166,10 @@ public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
                 .toList();
     }
 
-    /** The node answered, and each of its replicas knows its group's leader and has all that it may have forgotten. */
+    /**
+     * Returns true if the node responded, and each of its replicas knows its group's leader and is not recovering lost
+     * data.
+     */
     public boolean joined(String node) {
         NodeStatus status = answers.get(node);
         return status != null

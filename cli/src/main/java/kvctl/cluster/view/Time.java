@@ -5,24 +5,34 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** The time of a cluster. Code that neither sleeps nor reads another clock also works where this time is virtual. */
+/**
+ * The clock and scheduler of a cluster. Code that uses only this interface, and never sleeps or reads the system clock,
+ * also works in a simulation with virtual time.
+ */
 public interface Time {
-    /** For a wait that ends with what is waited for. */
+    /** The timeout value for waiting indefinitely. */
     long FOREVER_MS = Long.MAX_VALUE;
 
-    /** The time of this machine. */
+    /** The real-time implementation, which uses this machine's clock. */
     Time REAL = new Real();
 
-    /** A clock that only grows. */
+    /** Returns the current value of a monotonic clock, in nanoseconds. */
     long nowNs();
 
-    /** Waits until it has come to an end, whichever. @return false if it has not after {@code ms} */
+    /**
+     * Waits until the future completes, normally or exceptionally.
+     *
+     * @return false if the future has not completed after {@code ms} milliseconds
+     */
     boolean await(CompletableFuture<?> end, long ms) throws InterruptedException;
 
-    /** Runs the task after that time, on any thread. */
+    /** Schedules a task to run after {@code ms} milliseconds, on an unspecified thread. */
     void later(long ms, Runnable task);
 
-    /** Waits for something that is sure to end. An interrupt neither ends the wait nor is lost. */
+    /**
+     * Waits without a timeout for a future that is certain to complete. An interrupt does not end the wait, and the
+     * thread's interrupt status is preserved.
+     */
     default void join(CompletableFuture<?> end) {
         boolean isInterrupted = false;
         while (!end.isDone()) {
@@ -37,7 +47,7 @@ public interface Time {
         }
     }
 
-    /** The clock and the timers of the system. */
+    /** A {@link Time} that uses the system's clock and timers. */
     class Real implements Time {
         @Override
         public long nowNs() {

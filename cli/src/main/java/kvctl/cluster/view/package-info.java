@@ -1,5 +1,5 @@
 /**
- * What all nodes of a cluster say at one moment, and every judgement of it: who leads, what a group can still lose, what is missing
- * to a healthy cluster.
+ * Polls all nodes of a cluster for their status and evaluates the result: which node leads each group, how many more
+ * failures a group can tolerate, and why a cluster is unhealthy.
  */
 package kvctl.cluster.view;
