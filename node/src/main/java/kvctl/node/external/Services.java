@@ -7,8 +7,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Maelstrom's services, which programs call as if they were nodes. All three stores are linearizable, which two of them need not
- * be. They are in the stage's memory, and no fault touches them.
+ * Maelstrom's built-in services, which external programs call as if they were nodes. All three key-value stores are
+ * linearizable, although {@code seq-kv} and {@code lww-kv} would be allowed to be weaker. The services live in the
+ * program host's memory and are not affected by faults.
  */
 final class Services {
     private static final String TIMESTAMPS = "lin-tso";
@@ -18,7 +19,7 @@ final class Services {
     private final Map<String, Map<JsonNode, JsonNode>> stores = new HashMap<>();
     private long timestamp;
 
-    /** The body of the reply. */
+    /** Handles a request to a Maelstrom service and returns the body of the reply. */
     ObjectNode answer(String service, JsonNode request) {
         String type = request.path("type").asText();
         ObjectNode reply = service.equals(TIMESTAMPS) ? timestamp(type) : key(service, type, request);

@@ -9,11 +9,12 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
 /**
- * Hands each write to a program at most once. kvctl's client repeats a write at other nodes until it has an answer, and a program
- * would take each repeat for a new one; so a repeat only waits for the first answer. For the stage's thread.
+ * Deduplicates writes so that each one reaches an external program at most once. The kvctl client retries a write on
+ * other nodes until it gets a response, and a program would treat each retry as a new write. A retry therefore only
+ * waits for the response to the first attempt. Confined to the program host's thread.
  */
 final class WriteDeduplicator {
-    /** Far more than clients send while they repeat one. */
+    /** Number of writes to remember. This is far more than clients can send while one write is being retried. */
     private static final int REMEMBERED = 1 << 17;
 
     private record Name(long sessionMs, long sessionRandom, long seq) {}
@@ -26,8 +27,10 @@ final class WriteDeduplicator {
     private final Map<Name, Sent> sent = new LinkedHashMap<>();
 
     /**
-     * @param answer gets the response, once
-     * @param program is asked, unless one was before, and calls what it is given once
+     * Sends a write unless the same request id was sent before, in which case the first attempt's response is reused.
+     *
+     * @param callback receives the response exactly once
+     * @param sender sends the write to the program, and must call the consumer that it is given exactly once
      */
     void once(Request.Tag tag, Consumer<Response> answer, Consumer<Consumer<Response>> program) {
         Name name = new Name(tag.sessionMs(), tag.sessionRandom(), tag.isNamed() ? tag.what() : tag.seq());
@@ -48,7 +51,7 @@ final class WriteDeduplicator {
         program.accept(response -> {
             first.response = response;
             if (response instanceof Response.Refused refused && refused.code().definite()) {
-                sent.remove(name); // It has not happened, so another node may try.
+                sent.remove(name); // The write definitely had no effect, so it may be retried on another node.
             }
             first.waiting.forEach(each -> each.accept(response));
             first.waiting.clear();

@@ -4,9 +4,12 @@ import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import kvctl.protocol.Fault;
 
-/** A rule in force: its dice and how often it was met. Survives changes of the other rules. */
+/** An active fault rule with its random sources and hit counters. This state is preserved when other rules change. */
 final class ActiveFault {
-    /** What is rolled for messages is not disturbed by what is rolled for clients: they are on different threads. */
+    /**
+     * The kind of traffic that a rule is applied to. Each kind has its own random source, because peer messages and
+     * client traffic are handled on different threads and must not affect each other's random sequence.
+     */
     enum Traffic {
         MESSAGES,
         CLIENTS
@@ -40,7 +43,7 @@ final class ActiveFault {
         return lost.get();
     }
 
-    /** It held back more than there is room for. */
+    /** Records a hit in which an item was dropped because the queue of delayed items was full. */
     void hitAndLose() {
         hit();
         lost.incrementAndGet();

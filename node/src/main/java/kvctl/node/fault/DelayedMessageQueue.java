@@ -7,16 +7,17 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /**
- * What is under way on one directed link that has faults. Keeps the order except for what is held back so that others
- * overtake it. Bounded in bytes, for itself and all together; what does not fit is lost (HAZARDS A1). For one thread.
+ * Queues the messages in flight on one direction of a link that has faults. Order is preserved, except for messages
+ * that a reorder fault holds back so that others overtake them. The size in bytes is bounded both per queue and across
+ * all queues of a node, and messages that do not fit are dropped (HAZARDS A1). This class is not thread-safe.
  *
- * @param <T> a message, a request or an answer
+ * @param <T> the type of the queued messages, requests or responses
  */
 public final class DelayedMessageQueue<T> {
-    /** Most bytes on one link. */
+    /** Maximum number of bytes queued on one link. */
     public static final long MAX_BYTES = 4 << 20;
 
-    /** Most bytes in a node. */
+    /** Maximum number of bytes queued on all links of a node together. */
     static final long ALL_MAX_BYTES = 4 * MAX_BYTES;
 
     private static final int OVERHEAD_BYTES = 64;
@@ -31,7 +32,11 @@ public final class DelayedMessageQueue<T> {
     private long lastDueMs = Long.MIN_VALUE;
     private long taken;
 
-    /** @param faults that it obeys; its room is shared with all others of these */
+    /**
+     * Creates an empty queue.
+     *
+     * @param faults the node's faults; all queues created with the same instance share one memory budget
+     */
     public DelayedMessageQueue(Faults faults) {
         this.allBytes = faults.heldBytes();
     }
@@ -40,12 +45,14 @@ public final class DelayedMessageQueue<T> {
         return inOrder.isEmpty() && late.isEmpty();
     }
 
-    /** How many things are held. */
+    /** Returns the number of queued messages. */
     public int size() {
         return inOrder.size() + late.size();
     }
 
-    /** Puts a thing on its way, or loses it, or sends it twice, as the rules and their dice say. */
+    /**
+     * Queues a message, drops it or duplicates it, as determined by the link's fault rules and their random sources.
+     */
     public void take(LinkRules rules, T what, int size, long nowMs) {
         if (rules.cut()) {
             rules.hitCut();
@@ -80,13 +87,13 @@ public final class DelayedMessageQueue<T> {
     }
 
     /**
-     * Hands over what is due, in the order in which it is due.
+     * Delivers all messages that are due, in order of their due time.
      *
-     * @param rules null if there are none any more: everything is handed over
+     * @param rules the link's fault rules, or null if it no longer has any, in which case all messages are delivered
      */
     public void release(LinkRules rules, long nowMs, Consumer<T> to) {
         if (rules != null && rules.cut()) {
-            clear(); // What is under way when a link is cut does not arrive.
+            clear(); // Messages that are in flight when a link is cut never arrive.
             return;
         }
         if (rules != null && rules.clogged()) {
@@ -115,7 +122,7 @@ public final class DelayedMessageQueue<T> {
         return takeLate ? late.poll() : inOrder.poll();
     }
 
-    /** Loses everything. */
+    /** Drops all queued messages. */
     public void clear() {
         allBytes.addAndGet(-bytes);
         bytes = 0;
@@ -123,7 +130,10 @@ public final class DelayedMessageQueue<T> {
         late.clear();
     }
 
-    /** When something is due; {@code Long.MAX_VALUE} if nothing is, or only a heal can release it. */
+    /**
+     * Returns the time at which the next message is due, or {@code Long.MAX_VALUE} if the queue is empty or only
+     * healing a fault can release its messages.
+     */
     public long nextDueMs(LinkRules rules) {
         if (rules == null || rules.clogged()) {
             return Long.MAX_VALUE;

@@ -8,13 +8,14 @@ import kvctl.protocol.Fault;
 import kvctl.storage.DiskFaults;
 
 /**
- * The faults of a node's disk. Whoever writes waits here as it would for a slow disk, and no longer than the fault is in
- * force; an interrupt neither shortens that nor is lost (HAZARDS D3). Safe for use by many threads.
+ * Injects faults into a node's disk operations. With a slow-disk fault, the writing thread blocks here as it would on a
+ * slow disk, but no longer than the fault is active. An interrupt does not shorten the wait, and the interrupt status
+ * is preserved (HAZARDS D3). This class is thread-safe.
  */
 final class DiskFaultInjector implements DiskFaults {
     private static final Set<String> SYNCS = Set.of("syncJournal", "sync", "syncPromises");
 
-    /** Read without the lock, so that a healthy disk costs nothing. */
+    /** The active fault rules. They are read without locking, so a disk without faults incurs no overhead. */
     private volatile List<ActiveFault> rules = List.of();
 
     synchronized void obey(List<ActiveFault> inForce) {
@@ -35,7 +36,10 @@ final class DiskFaultInjector implements DiskFaults {
         }
     }
 
-    /** A full disk: nothing is left for new data. The little that a node must write still goes to its reserve (D12). */
+    /**
+     * Simulates a full disk by reporting no free space while that fault is active. The few writes that a node cannot
+     * avoid still use its reserved space (D12).
+     */
     @Override
     public long freeBytes(long bytes) {
         for (ActiveFault rule : rules) {
@@ -47,7 +51,7 @@ final class DiskFaultInjector implements DiskFaults {
         return bytes;
     }
 
-    /** How long {@link #before} holds up a sync, for a simulator, which can't wait there. */
+    /** Returns how long {@link #before} would delay a sync. The simulator uses this because it cannot block. */
     long syncMs() {
         return rules.stream()
                 .mapToLong(rule -> rule.fault() instanceof Fault.SlowDisk slow ? slow.syncMs() : 0)

@@ -11,8 +11,8 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
 
 /**
- * Answers requests about faults, on the event loop: a node whose loop or disk stands still, or whose inbox is full, still
- * can be healed.
+ * Handles fault injection requests. It runs on the network event loop, so that a node can be healed even if its main
+ * loop or disk is stalled or its inbox is full.
  */
 public final class FaultRequestHandler {
     private static final Pattern ID = Pattern.compile("[A-Za-z0-9._-]{1," + Limits.FAULT_ID_MAX + "}");
@@ -20,16 +20,20 @@ public final class FaultRequestHandler {
     private final String name;
     private final Faults faults;
 
-    /** @param name of the node */
+    /**
+     * Creates the handler for one node.
+     *
+     * @param nodeName the node's name, which is used in error messages
+     */
     public FaultRequestHandler(String name, Faults faults) {
         this.name = name;
         this.faults = faults;
     }
 
     /**
-     * For the event loop.
+     * Handles a fault request. Must be called on the network event loop.
      *
-     * @param reply gets the answer: at once, or when what was asked for is complete
+     * @param callback receives the response immediately or, for an injected fault, once the fault has taken full effect
      */
     public void answer(Request.OfFaults request, Consumer<Response> reply) {
         Response answer = answer(request);

@@ -1,5 +1,5 @@
 /**
- * Faults that a node obeys: which are in force, and what they do to links, disk and clock (HAZARDS A10). Nothing here is
- * stored, and a node that was not started for it has none.
+ * Fault injection: tracks a node's active faults and applies them to its links, disk and clock (HAZARDS A10). Faults
+ * are never persisted, and a node that was started with fault injection disabled has none.
  */
 package kvctl.node.fault;

@@ -17,23 +17,24 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * The stage's connections to one process of a program. Each carries one request at a time, so that a request which hangs delays no
- * other, and none is ever sent again. For the stage's thread.
+ * A pool of connections from the program host to one process of an external program. Each connection carries one
+ * request at a time, so a request that hangs does not delay others. Requests are never retried. Confined to the program
+ * host's thread.
  */
 final class ConnectionPool {
     private static final int CONNECTIONS = 256;
 
-    /** Why a request has no reply. */
+    /** The reason why a request got no reply. */
     enum Failure {
-        /** Too many are under way; it was not sent. */
+        /** The request was not sent because too many requests are in flight. */
         CROWDED,
-        /** There is no connection; it was not sent. */
+        /** The request was not sent because no connection could be established. */
         UNSENT,
-        /** The connection has ended. */
+        /** The connection was closed before the reply arrived. */
         BROKEN,
-        /** The reply can't be decoded. */
+        /** The reply could not be decoded. */
         GARBLED,
-        /** The time is over. */
+        /** No reply arrived before the timeout. */
         LATE
     }
 
@@ -49,7 +50,11 @@ final class ConnectionPool {
         this.dialect = dialect;
     }
 
-    /** @param outcome is called once, with a {@link Failure} or with the reply, which it must not keep */
+    /**
+     * Sends a request on an idle connection, or on a new one if none is idle.
+     *
+     * @param callback called exactly once with a {@link Failure} or with the reply, which it must not retain
+     */
     void ask(Supplier<Object> message, long limitMs, Consumer<Object> outcome) {
         if (idle.isEmpty() && lines.size() >= CONNECTIONS) {
             outcome.accept(Failure.CROWDED);
@@ -58,7 +63,10 @@ final class ConnectionPool {
         }
     }
 
-    /** The process has ended. Replies that it has sent are still read. */
+    /**
+     * Closes the idle connections after the process has exited. Busy connections stay open so that replies that were
+     * already sent can still be read.
+     */
     void close() {
         List.copyOf(idle).forEach(line -> line.fail(Failure.BROKEN));
     }
@@ -115,7 +123,7 @@ final class ConnectionPool {
             fail(cause instanceof DecoderException ? Failure.GARBLED : Failure.BROKEN);
         }
 
-        /** Ends the connection, and the request if there is one. */
+        /** Closes the connection and fails its in-flight request, if there is one. */
         void fail(Failure failure) {
             Consumer<Object> outcome = stopWaiting();
             lines.remove(this);
@@ -126,7 +134,11 @@ final class ConnectionPool {
             }
         }
 
-        /** @return null if no request is under way */
+        /**
+         * Cancels the timeout and removes the callback of the in-flight request.
+         *
+         * @return the callback, or null if no request is in flight
+         */
         private Consumer<Object> stopWaiting() {
             Consumer<Object> outcome = waiting;
             waiting = null;

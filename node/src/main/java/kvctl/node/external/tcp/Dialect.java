@@ -6,22 +6,29 @@ import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
-/** kvctl's requests in the protocol of a program, and its replies as kvctl's answers. */
+/**
+ * Translates kvctl requests into the wire protocol of an external program, and the program's replies into kvctl
+ * responses.
+ */
 interface Dialect {
-    /** The protocol's name, as people write it. */
+    /** Returns the display name of the protocol. */
     String name();
 
     boolean has(Op op);
 
-    /** A connection may carry one request after the other. */
+    /** Returns true if a connection can be reused for further requests. */
     boolean keepsConnections();
 
-    /** Adds what encodes a message and makes one object of a reply. */
+    /** Adds the pipeline handlers that encode requests and aggregate each reply into a single object. */
     void equip(ChannelPipeline pipeline);
 
-    /** @param request a {@link Request.Get} or a {@link Request.Write} that it {@link #has} */
+    /**
+     * Converts a kvctl request to a message in the program's protocol.
+     *
+     * @param request a {@link Request.Get} or {@link Request.Write} for which {@link #has} returns true
+     */
     Object message(Request request, InetSocketAddress program);
 
-    /** Null if that is no reply to such a request. */
+    /** Converts a program's reply to a kvctl response, or returns null if the reply does not match the request. */
     Response response(Request request, Object reply);
 }

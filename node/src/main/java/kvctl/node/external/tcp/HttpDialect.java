@@ -20,7 +20,7 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
 
-/** HTTP/1.1, with the requests that the topology names. */
+/** Accesses an external program over HTTP/1.1, using the request templates from the topology. */
 record HttpDialect(HttpPaths paths) implements Dialect {
     private static final int NO_SUCH_KEY = 404;
     private static final int UNAVAILABLE = 503;
@@ -36,7 +36,10 @@ record HttpDialect(HttpPaths paths) implements Dialect {
         return op == Op.GET || op == Op.PUT || op == Op.DELETE;
     }
 
-    /** A simple server serves one connection at a time, and one that closes an idle connection would leave a write unknown. */
+    /**
+     * Returns false, because a simple server handles only one connection at a time, and a server that closes an idle
+     * connection would leave the outcome of a write unknown.
+     */
     @Override
     public boolean keepsConnections() {
         return false;
@@ -70,7 +73,7 @@ record HttpDialect(HttpPaths paths) implements Dialect {
         return message;
     }
 
-    /** Of bytes, since keys need not be text; right for a path and for a query. */
+    /** Percent-encodes bytes for use in a URL path or query. It works on bytes because keys need not be text. */
     private static String encoded(byte[] bytes) {
         StringBuilder text = new StringBuilder();
         for (byte each : bytes) {

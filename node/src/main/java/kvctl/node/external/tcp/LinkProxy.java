@@ -19,11 +19,15 @@ import java.util.Set;
 import java.util.function.Consumer;
 
 /**
- * The port at which one program reaches another. It is closed while the other one does not listen, so that a connection is refused as
- * it would be without a proxy. For the stage's thread.
+ * A TCP proxy through which one external program connects to another. The proxy's port is closed while the target is
+ * not listening, so that connections are refused as they would be without a proxy. Confined to the program host's
+ * thread.
  */
 final class LinkProxy {
-    /** With {@link ProxyStream#WINDOW_BYTES} it bounds the memory of a link; more connections wait until they are accepted. */
+    /**
+     * Together with {@link ProxyStream#WINDOW_BYTES}, this limit bounds the memory use of a link. Further connections
+     * wait in the accept backlog.
+     */
     private static final int CONNECTIONS = 256;
 
     private final EventLoop loop;
@@ -33,15 +37,20 @@ final class LinkProxy {
     private final Consumer<Throwable> cannotListen;
     private final Set<ProxyStream> flows = new HashSet<>();
 
-    /** Connections that were opened during a cut. The system has accepted them, but the other program never hears of them. */
+    /**
+     * Connections that were opened while the link was cut. The operating system has accepted them, but they are never
+     * forwarded to the target program.
+     */
     private final Set<SocketChannel> stranded = new HashSet<>();
 
     private InetSocketAddress target;
     private Channel listener;
 
     /**
-     * @param forth from the program that connects
-     * @param cannotListen is told when the port can't be opened; the next {@link #lead} tries again
+     * Creates a proxy that is not listening yet.
+     *
+     * @param outbound the shaper for bytes sent by the connecting program
+     * @param onBindFailure called if the port cannot be bound; the next call to {@link #lead} tries again
      */
     LinkProxy(
             EventLoop loop,
@@ -56,10 +65,15 @@ final class LinkProxy {
         this.cannotListen = cannotListen;
     }
 
-    /** @param newTarget where the other program listens; null: it does not */
+    /**
+     * Sets the address that connections are forwarded to, and opens or closes the proxy's port accordingly.
+     *
+     * @param newTarget the address of the target program, or null if it is not listening
+     */
     void lead(InetSocketAddress newTarget) {
         target = newTarget;
-        boolean isWanted = target != null || isCut(); // A refusal would not pass a cut.
+        // Keep listening while the link is cut, because a connection refusal could not cross a partition.
+        boolean isWanted = target != null || isCut();
         if (isWanted && (listener == null || !listener.isOpen())) {
             listen();
         } else if (!isWanted && listener != null) {
@@ -68,7 +82,7 @@ final class LinkProxy {
         }
     }
 
-    /** Its directions have been refreshed. */
+    /** Applies changed faults to the proxy's connections. Both {@link LinkShaper}s must have been refreshed first. */
     void obey() {
         List.copyOf(flows).forEach(ProxyStream::obey);
         if (!isCut()) {
@@ -77,7 +91,7 @@ final class LinkProxy {
         lead(target);
     }
 
-    /** A handshake needs both directions. */
+    /** Returns true if either direction of the link is cut, because a TCP handshake needs both. */
     private boolean isCut() {
         return forth.isCut() || back.isCut();
     }

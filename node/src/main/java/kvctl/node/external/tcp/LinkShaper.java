@@ -8,34 +8,39 @@ import kvctl.node.fault.Faults;
 import kvctl.node.fault.LinkRules;
 
 /**
- * The faults that the bytes from one node to another meet, on all connections between the two, whichever node opened them. Both ends
- * know a fault unless one has restarted since; it counts once. For the stage's thread.
+ * Applies injected faults to the bytes that flow from one node to another, on all connections between the two,
+ * regardless of which node opened them. Both nodes hold a copy of each fault unless one has restarted since it was
+ * injected; the fault is applied only once. Confined to the program host's thread.
  */
 final class LinkShaper {
-    /** A throttle lets bytes pass in pieces, so many a second. */
+    /** Number of chunks per second in which a throttled link releases bytes. */
     private static final int PIECES_PER_S = 50;
 
-    /** Timers come late, and the link should not idle because of that. */
+    /** Allowance for timers that fire late, so that a throttled link does not lose bandwidth to timer delays. */
     private static final long LATE_NS = TimeUnit.MILLISECONDS.toNanos(5);
 
     private final int fromId;
     private final int toId;
     private final IntFunction<Faults> faultsOf;
 
-    /** What the sender knows, then what the receiver knows. */
+    /** The fault rules for this link: first the sender's copy, then the receiver's. */
     private List<LinkRules> rules = List.of();
 
     private int bytesPerS = Integer.MAX_VALUE;
     private long freeAtNs;
 
-    /** @param faultsOf of the node with an id; null if it does not run */
+    /**
+     * Creates the shaper for one direction of a link.
+     *
+     * @param faultsByNodeId returns the faults of the node with the given id, or null if that node is not running
+     */
     LinkShaper(int fromId, int toId, IntFunction<Faults> faultsOf) {
         this.fromId = fromId;
         this.toId = toId;
         this.faultsOf = faultsOf;
     }
 
-    /** Reads the faults of both ends again. */
+    /** Reloads the active faults of the sender and the receiver. */
     void refresh() {
         Faults sender = faultsOf.apply(fromId);
         Faults receiver = faultsOf.apply(toId);
@@ -59,12 +64,16 @@ final class LinkShaper {
         return bytesPerS != Integer.MAX_VALUE;
     }
 
-    /** Some bytes, or a new connection, have met the cut. */
+    /** Records that some bytes or a new connection were blocked because the link is cut. */
     void hitCut() {
         rules.stream().filter(LinkRules::cut).findFirst().ifPresent(LinkRules::hitCut);
     }
 
-    /** Some bytes set out. @return how late they are */
+    /**
+     * Records that bytes have entered the link, which counts as a hit for its faults.
+     *
+     * @return the delay to apply to those bytes, in nanoseconds
+     */
     long enter() {
         rules.stream().filter(LinkRules::clogged).findFirst().ifPresent(LinkRules::hitClog);
         rules.stream().filter(each -> each.bytesPerS() == bytesPerS).findFirst().ifPresent(LinkRules::hitThrottle);
@@ -77,12 +86,19 @@ final class LinkShaper {
         return 0;
     }
 
-    /** The most bytes that one connection sends before the others have their turn. */
+    /**
+     * Returns the maximum number of bytes that one connection may send on a throttled link before it yields to the
+     * others.
+     */
     int pieceBytes() {
         return Math.max(1, bytesPerS / PIECES_PER_S);
     }
 
-    /** Takes the next turn of a throttled link. @return when the last of the bytes has passed */
+    /**
+     * Reserves the next transmission slot on a throttled link.
+     *
+     * @return the {@link System#nanoTime} at which the last of the bytes has been transmitted
+     */
     long reserve(int bytes, long nowNs) {
         freeAtNs = Math.max(freeAtNs, nowNs - LATE_NS) + TimeUnit.SECONDS.toNanos(bytes) / bytesPerS;
         return freeAtNs;

@@ -14,7 +14,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import kvctl.protocol.PortOwner;
 
-/** Where a program listens. Both questions block for a moment. */
+/** Checks which ports an external program listens on. Both checks block briefly. */
 final class PortProbe {
     private static final int CONNECT_MS = 200;
 
@@ -23,13 +23,17 @@ final class PortProbe {
     static boolean accepts(InetSocketAddress address) {
         try (Socket socket = new Socket(Proxy.NO_PROXY)) {
             socket.connect(address, CONNECT_MS);
-            return socket.getLocalPort() != address.getPort(); // A socket can reach itself on a free port.
+            // Rule out a TCP self-connect, which can succeed on a port that has no listener.
+            return socket.getLocalPort() != address.getPort();
         } catch (IOException e) {
             return false;
         }
     }
 
-    /** A port on which other machines reach the process or one that it has started; known on Linux only. */
+    /**
+     * Returns a port on which other machines can reach the process or one of its descendants, if there is one. Works
+     * only on Linux.
+     */
     static Optional<Integer> exposedPort(Process process, int ownPort) {
         Map<String, Integer> exposed = PortOwner.exposed();
         if (exposed.isEmpty() || exposed.containsValue(ownPort)) {
@@ -47,7 +51,7 @@ final class PortProbe {
         try (Stream<Path> links = Files.list(Path.of("/proc", Long.toString(pid), "fd"))) {
             return links.map(PortProbe::target).toList();
         } catch (IOException | UncheckedIOException e) {
-            return List.of(); // It has just ended.
+            return List.of(); // The process has just exited.
         }
     }
 
@@ -55,7 +59,7 @@ final class PortProbe {
         try {
             return Files.readSymbolicLink(link).toString();
         } catch (IOException e) {
-            return ""; // It has just been closed.
+            return ""; // The file descriptor has just been closed.
         }
     }
 }

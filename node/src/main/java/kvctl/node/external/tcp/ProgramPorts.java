@@ -15,8 +15,9 @@ import java.util.stream.Collectors;
 import kvctl.node.topology.Topology;
 
 /**
- * Where each program listens, and where it reaches each other one. The ports are remembered in a file, since programs write their
- * peers' addresses into their data. For any thread.
+ * Allocates the port that each external program listens on and the proxy ports through which it reaches each of its
+ * peers. The ports are persisted in a file, because programs store their peers' addresses in their own data. This class
+ * is thread-safe.
  */
 public final class ProgramPorts {
     static final String HOST = "127.0.0.1";
@@ -24,10 +25,14 @@ public final class ProgramPorts {
     private final Path file;
     private final List<String> nodes;
 
-    /** By {@code n1} for a program, by {@code n1>n2} for a link. */
+    /** The allocated ports, with keys such as {@code n1} for a program and {@code n1>n2} for a link. */
     private final Properties ports = new Properties();
 
-    /** @param folder of the stage */
+    /**
+     * Loads the persisted ports and allocates a new port for each one that is missing or in use.
+     *
+     * @param directory the program host's directory
+     */
     public ProgramPorts(Topology topology, Path folder) throws IOException {
         this.file = folder.resolve("ports.properties");
         this.nodes = topology.nodes().stream().map(Topology.Node::name).toList();
@@ -44,7 +49,10 @@ public final class ProgramPorts {
         store();
     }
 
-    /** The words {@code port} and {@code peers} of a node that is about to start. Its port changes if it was taken meanwhile. */
+    /**
+     * Returns the values of the {@code port} and {@code peers} placeholders for a node that is about to start. The node
+     * gets a new port if its previous one is now in use.
+     */
     public synchronized Map<String, String> wordsForStart(String node) throws IOException {
         if (keepOrChoose(node)) {
             store();
@@ -60,7 +68,7 @@ public final class ProgramPorts {
         return address(node);
     }
 
-    /** Where one node connects to reach another. */
+    /** Returns the address of the proxy that node {@code from} connects to in order to reach node {@code to}. */
     InetSocketAddress ofLink(String from, String to) {
         return address(from + ">" + to);
     }
@@ -69,14 +77,20 @@ public final class ProgramPorts {
         return new InetSocketAddress(HOST, Integer.parseInt(ports.getProperty(name)));
     }
 
-    /** @return true if it has another port now */
+    /**
+     * Keeps the port stored under {@code name} if it is still free, and otherwise allocates a new one.
+     *
+     * @return true if a new port was allocated
+     */
     private boolean keepOrChoose(String name) throws IOException {
         String known = ports.getProperty(name, "");
         if (known.matches("[1-9][0-9]{0,4}") && isFree(Integer.parseInt(known))) {
             return false;
         }
         String port;
-        do { // The system calls a port free until its program listens.
+        do {
+            // Skip ports that are already assigned, because the operating system considers a port free until its
+            // program listens.
             port = Integer.toString(bound(0));
         } while (ports.containsValue(port));
         ports.setProperty(name, port);

@@ -12,15 +12,21 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The bytes of one connection in one {@link LinkShaper}: it reads them from one socket, and writes them to the other when the faults
- * let them pass. It stops reading while it holds too much, so the sender waits as it would for a slow network.
+ * One direction of a proxied TCP connection. It reads bytes from one socket and writes them to the other when the
+ * faults of its {@link LinkShaper} allow. It stops reading while its buffer is full, so the sender experiences
+ * backpressure as on a slow network.
  */
 final class ProxyStream extends SimpleChannelInboundHandler<ByteBuf> {
     static final int WINDOW_BYTES = 128 << 10;
 
     private static final int OVERHEAD_BYTES = 64;
 
-    /** @param bytes that have yet to be written; null: the end of the stream, which takes its time as they do */
+    /**
+     * Buffered data that is waiting to be forwarded.
+     *
+     * @param bytes the bytes that have not been written yet, or null to mark the end of the stream, which is delayed
+     *     like data
+     */
     private record Chunk(ByteBuf bytes, long dueNs) {}
 
     private final LinkShaper direction;
@@ -30,7 +36,10 @@ final class ProxyStream extends SimpleChannelInboundHandler<ByteBuf> {
     private int heldBytes;
     private Future<?> timer;
 
-    /** So many bytes have had their turn on a throttled link at {@link #turnNs}; 0: none has been taken. */
+    /**
+     * Number of bytes for which bandwidth on a throttled link is reserved, or 0 if there is no reservation. They may be
+     * written at {@link #turnNs}.
+     */
     private int turnBytes;
 
     private long turnNs;
@@ -42,7 +51,7 @@ final class ProxyStream extends SimpleChannelInboundHandler<ByteBuf> {
         this.direction = direction;
     }
 
-    /** Makes it one half of a connection. */
+    /** Attaches this stream to its source socket and pairs it with the stream for the opposite direction. */
     void join(SocketChannel newSource, ProxyStream newOpposite) {
         source = newSource;
         opposite = newOpposite;
@@ -50,7 +59,10 @@ final class ProxyStream extends SimpleChannelInboundHandler<ByteBuf> {
         source.pipeline().addLast(this);
     }
 
-    /** The faults have changed. A stream with a gap is of no use to anybody, but only a healed link can tell its ends. */
+    /**
+     * Applies changed faults to this stream. A stream that has lost bytes is unusable, but it is reset only after the
+     * link heals, because a reset could not cross a partition.
+     */
     void obey() {
         if (direction.isCut()) {
             hasLost |= heldBytes > 0;
@@ -64,7 +76,7 @@ final class ProxyStream extends SimpleChannelInboundHandler<ByteBuf> {
         pump();
     }
 
-    /** Closes both sockets so that neither program takes it for an orderly end. */
+    /** Closes both sockets with a TCP reset, so that neither program sees a graceful close. */
     void reset() {
         held.clear();
         LinkProxy.reset(source);
@@ -78,7 +90,8 @@ final class ProxyStream extends SimpleChannelInboundHandler<ByteBuf> {
             hasLost = true;
         } else if (!hasLost && opposite.source.isOpen()) {
             heldBytes += bytes.readableBytes() + OVERHEAD_BYTES;
-            hold(Unpooled.wrappedBuffer(ByteBufUtil.getBytes(bytes))); // A copy is no larger than its bytes.
+            // Copy the bytes, because the read buffer may be much larger than its content.
+            hold(Unpooled.wrappedBuffer(ByteBufUtil.getBytes(bytes)));
         }
     }
 
@@ -118,7 +131,7 @@ final class ProxyStream extends SimpleChannelInboundHandler<ByteBuf> {
         pump();
     }
 
-    /** Writes what is due, and sees to it that it is called when more is. */
+    /** Writes the buffered chunks that are due, and schedules another call for when the next chunk is due. */
     void pump() {
         SocketChannel sink = opposite.source;
         if (timer != null) {
@@ -153,7 +166,10 @@ final class ProxyStream extends SimpleChannelInboundHandler<ByteBuf> {
         return turnNs - nowNs;
     }
 
-    /** A write may call {@link #pump} again, so it comes last. */
+    /**
+     * Writes the next chunk, or the part of it for which bandwidth is reserved. The write comes after all state
+     * updates, because it may re-enter {@link #pump}.
+     */
     private void writeNext(SocketChannel sink) {
         ByteBuf bytes = held.peek().bytes;
         if (bytes == null) {
@@ -175,7 +191,10 @@ final class ProxyStream extends SimpleChannelInboundHandler<ByteBuf> {
         sink.writeAndFlush(piece);
     }
 
-    /** A program that has only finished writing may still read. */
+    /**
+     * Closes both sockets once the connection is finished. A half-closed connection stays open, because a program that
+     * has finished writing may still read.
+     */
     private void closeIfOver() {
         if (hasWrittenEnd && (opposite.hasWrittenEnd || !source.isOpen())) {
             source.close();

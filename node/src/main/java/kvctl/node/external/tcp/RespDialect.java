@@ -25,11 +25,14 @@ import kvctl.protocol.Response.Code;
 import kvctl.protocol.Role;
 import kvctl.text.Bytes;
 
-/** The protocol of Redis, version 2: GET, SET, APPEND and DEL, and ROLE. */
+/**
+ * Accesses an external program over version 2 of the Redis protocol (RESP), using the commands GET, SET, APPEND, DEL
+ * and ROLE.
+ */
 final class RespDialect implements Dialect {
     private static final String UNKNOWN_COMMAND = "ERR unknown command";
 
-    /** Only ROLE is answered with an array. */
+    /** Limit on the length of array replies. Only the ROLE command returns an array. */
     private static final int ARRAY_ITEMS = 1024;
 
     private static final int ARRAY_DEPTH = 8;
@@ -93,7 +96,10 @@ final class RespDialect implements Dialect {
         return null;
     }
 
-    /** A plain ERR may be a store's way to say that it has given up waiting, so its write may have happened. */
+    /**
+     * Maps a Redis error to a response code. A generic ERR is treated as an unknown outcome, because a store may use it
+     * to report a timeout, after which the write may still have taken effect.
+     */
     private static Code code(String error) {
         return switch (error.split(" ", 2)[0]) {
             case "READONLY", "LOADING", "MASTERDOWN", "NOREPLICAS", "MOVED" -> Code.NOT_LEADER;
@@ -106,7 +112,7 @@ final class RespDialect implements Dialect {
         return reply instanceof ErrorRedisMessage error && error.content().startsWith(UNKNOWN_COMMAND);
     }
 
-    /** What a reply to ROLE says. */
+    /** Parses the reply to a ROLE command. */
     static Role role(Object reply) {
         String word =
                 reply instanceof ArrayRedisMessage array && !array.children().isEmpty()

@@ -27,7 +27,10 @@ import kvctl.protocol.Response.Code;
 import kvctl.protocol.Role;
 import kvctl.text.Durations;
 
-/** Programs that listen on a port of their own: the stage is their client, and carries the bytes between them. */
+/**
+ * Drives external programs that listen on their own TCP port. The program host acts as their client and proxies the
+ * connections between them.
+ */
 public final class TcpProgramDriver implements ProgramDriver {
     private static final long STEP_MS = 20;
     private static final int STEPS_A_LOOK = 10;
@@ -38,13 +41,13 @@ public final class TcpProgramDriver implements ProgramDriver {
     private final Dialect dialect;
     private final List<LinkShaper> directions = new ArrayList<>();
 
-    /** By the node that they lead to. */
+    /** The link proxies, keyed by the name of their target node. */
     private final Map<String, List<LinkProxy>> proxies = new HashMap<>();
 
-    /** The processes whose port has accepted a connection, by node. */
+    /** The processes that have started to accept connections, keyed by node name. */
     private final Map<String, Ported> ready = new HashMap<>();
 
-    /** What is known of one process. */
+    /** The connections and last known role of one program process. */
     private final class Ported {
         private final ProgramNode actor;
         private final InetSocketAddress address;
@@ -91,7 +94,7 @@ public final class TcpProgramDriver implements ProgramDriver {
         return actor == null ? null : actor.faults();
     }
 
-    // --- processes ---
+    // --- process lifecycle ---
 
     @Override
     public void enter(ProgramNode actor) {}
@@ -118,7 +121,12 @@ public final class TcpProgramDriver implements ProgramDriver {
         return objection;
     }
 
-    /** @param then runs when its role is known, or it is plain that it tells none; until then a replica would serve reads */
+    /**
+     * Registers a process that accepts connections, and points the proxies at it.
+     *
+     * @param onReady runs once the role is known, or it is clear that the program reports none; before that, a replica
+     *     would wrongly serve reads
+     */
     private void begin(ProgramNode actor, Runnable then) {
         Ported ported = new Ported(actor);
         ready.put(actor.name(), ported);
@@ -168,7 +176,10 @@ public final class TcpProgramDriver implements ProgramDriver {
         });
     }
 
-    /** A program that does not know the command is not asked again; one that is silent keeps its role. */
+    /**
+     * Queries a program's role with the ROLE command. A program that does not know the command is not queried again,
+     * and an unresponsive one keeps its last known role.
+     */
     private void askRole(Ported ported, Runnable then) {
         ported.isRoleDue = false;
         ported.exchanges.ask(() -> RespDialect.command("ROLE"), ROLE_MS, reply -> {
@@ -182,7 +193,7 @@ public final class TcpProgramDriver implements ProgramDriver {
         });
     }
 
-    // --- what clients ask ---
+    // --- client requests ---
 
     @Override
     public void ask(ProgramNode actor, Request request, long deadlineMs, Consumer<Response> answer) {
@@ -203,7 +214,10 @@ public final class TcpProgramDriver implements ProgramDriver {
         }
     }
 
-    /** Null if the protocol has all that the request needs. */
+    /**
+     * Returns the name of a feature that the request needs but the program's protocol does not support, or null if
+     * there is none.
+     */
     private String lacking(Request request) {
         if (request instanceof Request.OfPrograms) {
             return request instanceof Request.Send ? "'send'" : "'cas'";
@@ -227,7 +241,7 @@ public final class TcpProgramDriver implements ProgramDriver {
         return tooLarge == null ? response : new Response.Refused(Code.BAD_REQUEST, tooLarge, 0);
     }
 
-    /** Null: there was a reply, but a wrong one. */
+    /** Converts a connection failure to a response. Returns null if a reply was received but could not be decoded. */
     private static Response instead(Failure failure) {
         return switch (failure) {
             case CROWDED -> new Response.Refused(Code.BUSY, "too many requests wait for the program", 0);

@@ -1,5 +1,6 @@
 /**
- * Programs with a port of their own, on a {@link kvctl.node.external.ProgramHost}: their keys are asked for by RESP or HTTP, and they
- * reach each other through proxies that obey faults. Begin with {@link kvctl.node.external.tcp.TcpProgramDriver}.
+ * Support for external programs that listen on their own TCP port and run in a {@link kvctl.node.external.ProgramHost}.
+ * Their keys are accessed over RESP or HTTP, and they connect to each other through proxies that inject faults. Start
+ * with {@link kvctl.node.external.tcp.TcpProgramDriver}.
  */
 package kvctl.node.external.tcp;
