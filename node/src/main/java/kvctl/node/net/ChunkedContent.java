@@ -13,10 +13,13 @@ public final class ChunkedContent {
     /** The buffer memory that a connection needs to write content of any size. */
     public static final int CHUNK_BYTES = 32 << 10;
 
-    /** A multiple of three, so that slices can be Base64-encoded separately. */
+    /**
+     * The number of source bytes encoded at a time. It is a multiple of three, so that slices can be Base64-encoded
+     * separately.
+     */
     private static final int SLICE_BYTES = 1536;
 
-    /** JSON needs six bytes for a control character. */
+    /** The largest factor by which encoding can grow a slice: JSON needs six bytes to escape a control character. */
     private static final int MAX_EXPANSION = 6;
 
     /** Encodes any slice of an array, independently of the other slices, to at most six times its size. */

@@ -38,7 +38,10 @@ final class ChunkedWriter extends ChannelOutboundHandlerAdapter {
         }
     }
 
-    /** Uses {@code schedule}, because a task passed to {@code execute} would run before the event loop polls its sockets again. */
+    /**
+     * Schedules the next batch of writes. It uses {@code schedule}, because a task passed to {@code execute} would run
+     * before the event loop polls its sockets again.
+     */
     private void scheduleRun(ChannelHandlerContext ctx) {
         ctx.executor().schedule(() -> run(ctx), 0, TimeUnit.MILLISECONDS);
     }

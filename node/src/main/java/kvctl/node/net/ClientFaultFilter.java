@@ -12,12 +12,17 @@ import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
 
 /**
- * A client that counts as being beside another node: what faults do to the links between that node and this one is done to
- * its requests and answers. One per connection, on its event loop; only {@link #answer} and {@link #waitingBytes} are for
- * others, too.
+ * Applies injected network faults to a client that is treated as co-located with another node. Whatever faults affect
+ * the links between that node and this one also affect the client's requests and responses.
+ *
+ * <p>There is one filter per connection, confined to the connection's event loop. Only {@link #sendResponse} and
+ * {@link #pendingResponseBytes} may be called from other threads.
  */
 final class ClientFaultFilter {
-    /** A request as it came: its deadline goes on while it is held up. */
+    /**
+     * A request as it was received. Its deadline is absolute, so the time for which a fault delays the request counts
+     * against it.
+     */
     record Asked(Frame.Ask ask, long deadlineMs, int bytes) {}
 
     private final Faults faults;
@@ -32,8 +37,10 @@ final class ClientFaultFilter {
     private boolean closed;
 
     /**
-     * @param at id of the node that it is beside
-     * @param taker gets the requests that arrive
+     * Creates the filter for one client connection.
+     *
+     * @param clientNodeId the id of the node with which the client is co-located
+     * @param requestHandler receives the requests that get past the faults
      */
     ClientFaultFilter(Faults faults, int at, Channel channel, OutQueue out, Consumer<Asked> taker) {
         this.faults = faults;
@@ -48,7 +55,7 @@ final class ClientFaultFilter {
     void ask(Asked asked) {
         LinkRules rules = faults.fromClientsAt(at);
         if (rules == null) {
-            pump(); // Requests that were held up come first.
+            pump(); // Deliver previously delayed requests first.
             taker.accept(asked);
         } else {
             requests.take(rules, asked, asked.bytes(), RealClock.nowMs());
@@ -56,7 +63,7 @@ final class ClientFaultFilter {
         }
     }
 
-    /** Sends a whole frame. */
+    /** Sends a complete, encoded response frame to the client, subject to the active faults. */
     void answer(byte[] frame) {
         waitingBytes.addAndGet(frame.length);
         channel.eventLoop().execute(() -> {
@@ -75,12 +82,17 @@ final class ClientFaultFilter {
         });
     }
 
-    /** Bytes of answers that are on their way here. */
+    /**
+     * Returns the size of the responses that were passed to {@link #sendResponse} but have not reached the event loop
+     * yet.
+     */
     long waitingBytes() {
         return waitingBytes.get();
     }
 
-    /** Lets through what is due; also to be called when the faults in force have changed. */
+    /**
+     * Delivers the delayed requests and responses that are due. It must also be called when the active faults change.
+     */
     void pump() {
         if (closed) {
             return;
@@ -92,7 +104,8 @@ final class ClientFaultFilter {
         answers.release(back, nowMs, this::write);
         long dueMs = Math.min(requests.nextDueMs(in), answers.nextDueMs(back));
         if (dueMs != Long.MAX_VALUE && dueMs != wokenForMs) {
-            wokenForMs = dueMs; // One timer for each time: under load there always is something to wait for.
+            // Schedule only one timer per due time, because under load some message is always delayed.
+            wokenForMs = dueMs;
             channel.eventLoop().schedule(this::pump, Math.max(1, dueMs - nowMs), TimeUnit.MILLISECONDS);
         }
     }
@@ -103,7 +116,7 @@ final class ClientFaultFilter {
         out.write(channel, bytes);
     }
 
-    /** The connection is gone. */
+    /** Discards all delayed messages after the connection has closed. */
     void close() {
         closed = true;
         requests.clear();

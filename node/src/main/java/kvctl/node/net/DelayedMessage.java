@@ -1,9 +1,9 @@
 package kvctl.node.net;
 
 /**
- * A message to another node that faults may hold up.
+ * An encoded message to another node, which injected faults may delay.
  *
- * @param bulk in the lane of the log
- * @param large dropped where there is room for small ones still
+ * @param bulk whether the message is sent in the log lane instead of the control lane
+ * @param large whether the message is dropped under backpressure while small messages are still accepted
  */
 record DelayedMessage(boolean bulk, boolean large, byte[] bytes) {}

@@ -18,8 +18,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The surroundings of the client inside a node: the node's event loop, on which its connections are, too. The node itself is
- * reached by its inbox, without a socket; the others over connections like those of any client.
+ * The {@link Transport} of the client that is embedded in a node. It runs on the node's Netty event loop, as do its
+ * connections. Requests for the local node go directly into its inbox, without a socket; other nodes are reached over
+ * ordinary client connections.
  */
 final class EmbeddedTransport implements Transport {
     private static final Logger LOG = LoggerFactory.getLogger(EmbeddedTransport.class);
@@ -39,10 +40,13 @@ final class EmbeddedTransport implements Transport {
     private volatile boolean stopped;
 
     /**
-     * @param helper resolves host names, which may block
-     * @param tls of the connections to other nodes; null: they are not encrypted
-     * @param ownAddress what the shard map calls the node, {@code host:port}
-     * @param maxLocalAnswerBytes limit on this node's own answers that wait for the event loop; beyond it reads get BUSY
+     * Creates a transport that runs on the given event loop.
+     *
+     * @param blockingExecutor resolves host names, which may block
+     * @param tls the TLS configuration for connections to other nodes, or null if they are not encrypted
+     * @param localAddress the {@code host:port} of this node in the shard map
+     * @param maxLocalResponseBytes the limit on responses from the local node that are waiting for the event loop;
+     *     beyond it, reads are rejected with BUSY
      */
     EmbeddedTransport(
             EventLoop eventLoop, Executor helper, Server server, Tls tls, String ownAddress, long maxLocalAnswerBytes) {
@@ -88,7 +92,10 @@ final class EmbeddedTransport implements Transport {
         }
     }
 
-    /** Runs a callback; the first that throws is the last but one. */
+    /**
+     * Runs a client callback. The first callback that throws stops the transport, and its exception is passed to the
+     * failure handler.
+     */
     void call(Runnable callback) {
         try {
             callback.run();
@@ -101,12 +108,15 @@ final class EmbeddedTransport implements Transport {
         }
     }
 
-    /** So many answers wait to be read that there is no room for another value. */
+    /**
+     * Returns whether unread responses have used up the node's response memory budget, so that no further value may be
+     * buffered.
+     */
     boolean answersFull() {
         return server.answersWait();
     }
 
-    /** The client is closed, or broke. */
+    /** Returns whether the embedded client has been closed or has failed. */
     boolean isStopped() {
         return stopped;
     }
@@ -116,7 +126,10 @@ final class EmbeddedTransport implements Transport {
         return eventLoop.inEventLoop();
     }
 
-    /** Has one timer, and sets it anew only for an earlier time: with each request the time moves on a little. */
+    /**
+     * Schedules the client's next wake-up. The single timer is rescheduled only for an earlier time, because every
+     * request moves the wake-up time slightly later.
+     */
     @Override
     public void wakeAt(long atMs) {
         wakeAtMs = atMs;

@@ -21,13 +21,16 @@ import org.slf4j.LoggerFactory;
 public final class EventBudget {
     private static final Logger LOG = LoggerFactory.getLogger(EventBudget.class);
 
-    /** Well below {@link Server#ALL_ANSWER_BYTES}, at which the node refuses reads. */
+    /**
+     * The size of the event budget. It is well below {@link Server#MAX_TOTAL_RESPONSE_BYTES}, at which the node rejects
+     * reads.
+     */
     static final int MAX_BYTES = 16 << 20;
 
-    /** The memory of a shared event in addition to its key and value. */
+    /** The memory that a shared event uses in addition to its key and value. */
     private static final int EVENT_OVERHEAD_BYTES = 160;
 
-    /** The memory of one client's reference to an event. */
+    /** The memory that one client's reference to an event uses. */
     private static final int REFERENCE_BYTES = 40;
 
     private final IntConsumer sharedBytesListener;
@@ -64,10 +67,18 @@ public final class EventBudget {
         }
     }
 
-    /** @param shared null if the client has its own copy of the event */
+    /**
+     * The memory reserved for one event that a client has yet to read.
+     *
+     * @param shared the shared event, or null if the client has its own copy
+     */
     private record Reservation(long sequence, SharedEvent shared, int ownBytes) {}
 
-    /** @param sharedBytesListener receives each change in the size of the shared events */
+    /**
+     * Creates an empty budget.
+     *
+     * @param sharedBytesListener receives each change in the total size of the shared events
+     */
     EventBudget(IntConsumer sharedBytesListener) {
         this.sharedBytesListener = sharedBytesListener;
     }
@@ -111,7 +122,7 @@ public final class EventBudget {
         /**
          * Reserves memory for an event that other clients may also be waiting for.
          *
-         * @param ownBytes the memory that this client needs in addition to the event
+         * @param privateBytes the memory that this client needs in addition to the event
          * @return an equal event, which the caller keeps instead of the argument
          */
         public KeyEvent reserveShared(KeyEvent event, int ownBytes) {

@@ -32,26 +32,38 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 
 /**
- * The way in for connections that speak HTTP or RESP: a client inside the node that finds leaders, repeats what was
- * lost under the same name and keeps deadlines as any other client does; the leaders of groups; and room for large
- * requests. All of it belongs to the event loop, which all these connections are on.
+ * Gives HTTP and RESP connections access to the cluster through an embedded {@link KvClient}. Like any other client, it
+ * finds leaders, retries lost requests under the same request id and enforces deadlines. The gateway also looks up
+ * group leaders and manages the memory budget for large requests.
+ *
+ * <p>All state is confined to the Netty event loop that serves these connections.
  */
 public final class Gateway {
-    /** An event of the connections that speak other protocols: what is under way is to be answered, and no more begun. */
+    /**
+     * The Netty user event that tells an HTTP or RESP connection to finish its in-flight requests and start no new
+     * ones.
+     */
     public static final Object CLOSING = new Object();
 
     private static final long LEADER_MS = 500;
 
-    /** Also until a node that is connected to has greeted: guests have less time, and then the next ones find the connection. */
+    /**
+     * The minimum request timeout of the embedded client, which also limits the handshake with another node. HTTP and
+     * RESP requests have shorter deadlines, but a slow handshake continues, so that later requests find an open
+     * connection.
+     */
     private static final long REQUEST_MS = 5000;
 
-    /** Until guests have taken the last answers, when the node is about to end. */
+    /** How long a stopping node waits for HTTP and RESP clients to read their final responses. */
     private static final long LAST_WORDS_MS = 500;
 
     private static final int MAX_GUESTS = 1024;
     private static final int WATCHERS_MAX = 32;
 
-    /** Room for large requests, from when their value begins to arrive until they are answered. */
+    /**
+     * The memory budget for large requests. A request holds its reservation from when its value starts to arrive until
+     * it is answered.
+     */
     private static final long ROOM_BYTES = 16 << 20;
 
     private static final int SMALL_BYTES = 16 << 10;
@@ -74,13 +86,19 @@ public final class Gateway {
 
     private record Inner(EmbeddedTransport transport, KvClient client) {}
 
-    /** @param limit refuses it */
+    /**
+     * A memory reservation that is waiting for the budget to free up.
+     *
+     * @param timeout the scheduled task that rejects the reservation if it waits too long
+     */
     private record Claim(long bytes, Runnable granted, Future<?> limit) {}
 
     /**
-     * @param core has the latest shard map, with the leaders that this node knows
-     * @param connected whether this node has a connection to the one with that id
-     * @param helper for what may block
+     * Creates the gateway of a node.
+     *
+     * @param core provides the latest shard map, including the leaders known to this node
+     * @param isPeerConnected tests whether this node has a connection to the node with the given id
+     * @param blockingExecutor runs tasks that may block
      */
     public Gateway(
             NodeIdentity self, Server server, Core core, IntPredicate connected, EventLoop eventLoop, Executor helper) {
@@ -93,7 +111,7 @@ public final class Gateway {
         this.guests = new DefaultChannelGroup(eventLoop, true);
     }
 
-    /** This node. */
+    /** Returns the topology entry of the local node. */
     public Topology.Node node() {
         return self.node();
     }
@@ -102,7 +120,7 @@ public final class Gateway {
         return self.topology();
     }
 
-    /** Any node of the newest map. */
+    /** Returns the node with the given id from the latest shard map. */
     public Topology.Node node(int nodeId) {
         return map().nodes().stream()
                 .filter(each -> each.nodeId() == nodeId)
@@ -111,7 +129,7 @@ public final class Gateway {
                 .orElseThrow(() -> new IllegalArgumentException("no node " + nodeId));
     }
 
-    /** The latest shard map; it has the leaders of groups with a replica here. */
+    /** Returns the latest shard map, which includes the leaders of the groups that have a replica on this node. */
     public ShardMap map() {
         return core.map();
     }
@@ -120,13 +138,16 @@ public final class Gateway {
         return server.access();
     }
 
-    /** Made when it is first needed, and again if it broke. */
+    /** Returns the embedded client. It is created on first use, and recreated if it has failed. */
     public KvClient client() {
         client = working(client, Long.MAX_VALUE);
         return client.client();
     }
 
-    /** Another one for watches, which always have a request for each of their shards under way and would keep all others waiting. */
+    /**
+     * Returns a separate embedded client for watches. A watch always has one request in flight for each of its shards,
+     * which would make all other requests of a shared client wait.
+     */
     public KvClient watcher() {
         watcher = working(watcher, InboundConnection.ANSWER_BYTES);
         return watcher.client();
@@ -152,27 +173,34 @@ public final class Gateway {
                         .credentials(credentials())
                         .at(node().id())
                         .requestTimeoutMs(Math.max(REQUEST_MS, answerMs()))
-                        .zeroCopy(true) // The memory budget counts each value once.
+                        .zeroCopy(true) // The memory budget counts each value only once.
                         .build(transport));
     }
 
     /**
-     * The same for one request of a connection: it has its answer before the other end gives up, and nothing more is begun for it
-     * once that end is closed. Else a client that repeats what it gave up finds it done several times (HAZARDS A4).
+     * Returns the embedded client, restricted to one request of an HTTP or RESP connection. The request completes
+     * before the remote client times out, and no further attempt is started once that client has disconnected.
+     * Otherwise a client that retries an abandoned request could see it applied several times (HAZARDS A4).
      *
-     * @param sinceMs when the request came, on the {@link RealClock}
+     * @param receivedAtMs when the request arrived, according to {@link RealClock}
      */
     public KvClient client(Channel asking, long sinceMs) {
         GatewayConnection guest = asking.pipeline().get(GatewayConnection.class);
         return client().during(sinceMs + answerMs() - RealClock.nowMs(), guest::isGone);
     }
 
-    /** As above, for what may be done once more without harm: its time begins now. */
+    /**
+     * Returns the embedded client for one request of a connection, with a timeout that starts now. Use it only for
+     * operations that are safe to repeat.
+     */
     public KvClient client(Channel asking) {
         return client(asking, RealClock.nowMs());
     }
 
-    /** A client that sent a request at that time has given it up by now, or is about to. */
+    /**
+     * Returns whether a request that arrived at the given time has reached its deadline, so that its client has given
+     * up or is about to.
+     */
     public boolean isLate(long sinceMs) {
         return RealClock.nowMs() - sinceMs >= answerMs();
     }
@@ -181,15 +209,19 @@ public final class Gateway {
         return topology().service().answerMs();
     }
 
-    /** The client is this node's own; what its callers may do is decided before it is asked. */
+    /**
+     * Returns the credentials of the embedded client, which are the node's own. HTTP and RESP callers are authorized
+     * before their requests reach that client.
+     */
     private Credentials credentials() {
         String folder = topology().service().tls();
         return new Credentials(self.access().ofData(), folder.isEmpty() ? null : Path.of(folder));
     }
 
     /**
-     * Id of the node that leads a group, if that is known and there is a connection to it; otherwise 0. Of a group without a
-     * replica here its members are asked.
+     * Finds the leader of a group. If this node has no replica of the group, the group's members are queried.
+     *
+     * @return the leader's node id, or 0 if the leader is unknown or this node has no connection to it
      */
     public CompletableFuture<Integer> leader(int groupId) {
         ShardMap.Group group = map().group(groupId);
@@ -211,7 +243,7 @@ public final class Gateway {
         return found;
     }
 
-    /** This node has a replica of the key's shard, and the shard is not on its way to another group. */
+    /** Returns whether this node has a replica of the key's shard and the shard is not migrating to another group. */
     public boolean holds(byte[] key) {
         ShardMap latest = map();
         int shardId = Shards.of(key, latest.shardGroups().length);
@@ -221,17 +253,17 @@ public final class Gateway {
                 && owner.nodeIds().contains(self.nodeId());
     }
 
-    /** This node leads the group, or has led it since it started. */
+    /** Returns whether this node leads the group or has led it at any time since it started. */
     public boolean hasLed(int groupId) {
         return core.hasLed(groupId);
     }
 
-    /** Counts the changes of leaders and owners of shards that are known here. */
+    /** Returns a counter that increases whenever this node learns of a leader change or a change of shard ownership. */
     public long changes() {
         return metrics().count(Metrics.Event.LEADER_CHANGED) + map().revision();
     }
 
-    /** True if it is this node, or there is a connection to it. */
+    /** Returns whether the given node is the local node or is connected to it. */
     public boolean reaches(int nodeId) {
         return nodeId == self.nodeId() || nodeId != 0 && connected.test(nodeId);
     }
@@ -248,18 +280,21 @@ public final class Gateway {
                 .orElse(0);
     }
 
-    /** So much more is kept until others have come, or less; it counts as answers that wait to be read. */
+    /**
+     * Adjusts the number of bytes held for responses that must wait for other responses to arrive. These bytes also
+     * count towards the node's budget for unread responses.
+     */
     public void kept(int bytes) {
         keptBytes += bytes;
         queued(bytes);
     }
 
-    /** How many connections speak other protocols than kvctl's own. */
+    /** Returns the number of open HTTP and RESP connections. */
     public int connections() {
         return guests.size();
     }
 
-    /** The same for kvctl's own, of clients and other nodes. */
+    /** Returns the number of inbound connections from clients and other nodes that use kvctl's native protocol. */
     public int ownConnections() {
         return server.connections();
     }
@@ -273,8 +308,9 @@ public final class Gateway {
     }
 
     /**
-     * Asks this node about itself, and completes on the event loop. A node with an empty disk answers this, too, while the {@link
-     * #client} waits for a map. The answer is a refusal if the loop is too busy.
+     * Sends a request about the local node directly to its main loop. Unlike {@link #client}, which waits for a shard
+     * map, this also works on a node with an empty disk. The future completes on the event loop, with a BUSY response
+     * if the main loop is overloaded.
      */
     public CompletableFuture<Response> askSelf(Request request) {
         CompletableFuture<Response> answer = new CompletableFuture<>();
@@ -299,27 +335,30 @@ public final class Gateway {
                 .thenApplyAsync(each -> each, eventLoop);
     }
 
-    /** As {@link HostMetrics#costs}, and completed on the event loop. */
+    /** Returns the result of {@link HostMetrics#readResourceUsage} in a future that completes on the event loop. */
     public CompletableFuture<HostMetrics.Costs> costs() {
         return machine().costs().thenApplyAsync(costs -> costs, eventLoop);
     }
 
-    /** Requests that wait for the node's loop. */
+    /** Returns the number of requests that are queued for the node's main loop. */
     public int waitingRequests() {
         return server.inbox().requests();
     }
 
-    /** Answers that wait to be read. */
+    /** Returns the total size of the responses that clients have not read yet. */
     public long unreadBytes() {
         return server.queuedAnswers().get();
     }
 
-    /** Those that are in force here. */
+    /** Returns the injected faults that are active on this node. */
     public List<FaultStatus> faults() {
         return server.faults().list();
     }
 
-    /** True if one more connection may be told what the node sees, until it is closed: that is work for its loop all the time. */
+    /**
+     * Reserves a watcher slot for the connection until it closes, or returns false if none is free. Watchers are
+     * limited because each one puts a constant load on the node's main loop.
+     */
     public boolean mayWatch(Channel channel) {
         if (watchers == WATCHERS_MAX) {
             return false;
@@ -329,29 +368,32 @@ public final class Gateway {
         return true;
     }
 
-    /** True if there are more connections than the node serves. */
+    /** Returns whether the number of HTTP and RESP connections exceeds the limit. */
     public boolean isFull() {
         return guests.size() > MAX_GUESTS;
     }
 
-    /** True if so many answers wait to be read that no large ones may be asked for. */
+    /**
+     * Returns whether unread responses have used up the response memory budget, so that no large responses may be
+     * requested.
+     */
     public boolean answersFull() {
         return server.answersWait();
     }
 
     /**
-     * True if an answer of so many bytes may be kept until others have come. For large ones there is half of the room, so
-     * that those others find some.
+     * Returns whether a response of the given size may be held until other responses arrive. Large responses may use
+     * only half of the response memory budget, so that the awaited responses still fit.
      */
     public boolean mayHold(int bytes) {
         return bytes <= SMALL_BYTES || keptBytes <= Server.ALL_ANSWER_BYTES / 2;
     }
 
     /**
-     * Has {@code granted} run now, or as soon as there is room for a request of so many bytes; they are to be given back
-     * with {@link #giveBack}.
+     * Reserves memory for a large request and runs {@code onGranted}, either immediately or as soon as enough of the
+     * budget is free. The caller must return the memory with {@link #releaseMemory}.
      *
-     * @param refused runs instead if there is none before the request has to be answered
+     * @param onRejected runs instead if the memory does not become available before the request's deadline
      */
     public void takeRoom(long bytes, Runnable granted, Runnable refused) {
         if (claims.isEmpty() && takenBytes + bytes <= ROOM_BYTES) {
@@ -362,12 +404,12 @@ public final class Gateway {
         Runnable giveUp = () -> {
             claims.removeIf(each -> each.granted() == granted);
             refused.run();
-            giveBack(0); // Those behind it may be smaller.
+            giveBack(0); // Smaller reservations further back in the queue may fit now.
         };
         claims.add(new Claim(bytes, granted, eventLoop.schedule(giveUp, answerMs(), TimeUnit.MILLISECONDS)));
     }
 
-    /** The same, but only if there is room now. */
+    /** Reserves memory for a large request if it is available immediately, and returns whether it was. */
     public boolean tryRoom(long bytes) {
         boolean room = takenBytes + bytes <= ROOM_BYTES;
         takenBytes += room ? bytes : 0;
@@ -384,12 +426,15 @@ public final class Gateway {
         }
     }
 
-    /** Has it run unless it is cancelled before a request must have come whole that was given room (HAZARDS A1). */
+    /**
+     * Schedules the read timeout of a request that has reserved memory. The caller cancels the timeout if the complete
+     * request arrives in time (HAZARDS A1).
+     */
     public Future<?> hurry(Runnable late) {
         return eventLoop.schedule(late, server.silenceMs(), TimeUnit.MILLISECONDS);
     }
 
-    /** The client at the other end may ask, and has done it: the connection is no stranger any more. */
+    /** Marks the connection as authenticated after its client has sent an authorized request. */
     public void met(Channel channel) {
         server.strangers().met(channel);
     }
@@ -398,12 +443,18 @@ public final class Gateway {
         return guests;
     }
 
-    /** More bytes wait until a guest can have them, or fewer. */
+    /**
+     * Adjusts the number of bytes that are queued for HTTP and RESP clients, which count towards the response memory
+     * budget.
+     */
     public void queued(int bytes) {
         server.queuedAnswers().addAndGet(bytes);
     }
 
-    /** Begins no more requests, and returns when those under way are answered, but after {@code mostMs} at the latest. */
+    /**
+     * Stops starting new requests and blocks until the in-flight ones have been answered, or for at most
+     * {@code timeoutMs}.
+     */
     void dismiss(long mostMs) {
         CompletableFuture.supplyAsync(this::dismissAll, eventLoop)
                 .thenCompose(CompletableFuture::allOf)
@@ -422,7 +473,10 @@ public final class Gateway {
         return closing;
     }
 
-    /** Ends the connections; guests whose requests are under way still are told before that nobody knows what comes of them. */
+    /**
+     * Closes all HTTP and RESP connections. Clients with requests still in flight are first told that the outcome is
+     * unknown.
+     */
     void close() {
         eventLoop.execute(() -> {
             Stream.of(client, watcher)

@@ -17,14 +17,18 @@ import java.util.concurrent.TimeUnit;
 import kvctl.node.loop.RealClock;
 
 /**
- * One connection that speaks HTTP or RESP, as the node counts it: one of so many, with bytes that wait until its other end
- * reads them. A client that does not read is closed (HAZARDS A1, A2). Protocols hear when nothing has come for long, by an
- * {@link IdleStateEvent}, and decide for themselves.
+ * The Netty handler that does the accounting for one HTTP or RESP connection. It counts the connection towards the
+ * connection limit and its unsent bytes towards the response memory budget, and disconnects a client that does not read
+ * its responses (HAZARDS A1, A2).
+ *
+ * <p>When no input has arrived for a long time, it fires an {@link IdleStateEvent} and leaves the decision to the
+ * protocol handler.
  */
 final class GatewayConnection extends IdleStateHandler {
     /**
-     * Longest time between the last request and the end of a client that waits for answers still: it sends all it has and closes
-     * its half. One that closes later, without an answer, has given up and closed both.
+     * The longest delay between a client's last request and its end of input that counts as a half-close, after which
+     * the client still expects responses. A client that closes later, without having received a response, is assumed to
+     * have given up and closed both directions.
      */
     private static final long HALF_MS = 250;
 
@@ -33,16 +37,19 @@ final class GatewayConnection extends IdleStateHandler {
     private final CompletableFuture<Void> answered = new CompletableFuture<>();
     private ChannelHandlerContext ctx;
 
-    /** The time since which all input is read at once, and none has come. */
+    /** The time since which the channel has been reading continuously without receiving any input. */
     private long listeningMs;
 
-    /** The next {@link #read} belongs to what was read just now, which may be the end of the connection. */
+    /**
+     * True if the next {@link #read} is the automatic follow-up to the read that just completed, which may have reached
+     * the end of input.
+     */
     private boolean goesOn;
 
-    /** Nobody waits for answers any more. */
+    /** True once the client has disconnected or given up, so that it no longer waits for responses. */
     private boolean gone;
 
-    /** The node takes no more from there. */
+    /** True once the node is shutting down and accepts no more requests from this connection. */
     private boolean dismissed;
 
     private int pendingWrites;
@@ -54,8 +61,10 @@ final class GatewayConnection extends IdleStateHandler {
     private long unsentBytes;
 
     /**
-     * @param silenceMs without a byte from it until the protocol hears of that
-     * @param readingPatienceMs without progress until it is closed because it does not read, at most
+     * Creates the handler for one connection.
+     *
+     * @param idleTimeoutMs how long the client may send nothing before the protocol handler is notified
+     * @param writeStallTimeoutMs the longest time that writes may make no progress before the connection is closed
      */
     GatewayConnection(Gateway doorway, long silenceMs, long readingPatienceMs) {
         super(true, silenceMs, readingPatienceMs / 2, 0, TimeUnit.MILLISECONDS);
@@ -70,7 +79,7 @@ final class GatewayConnection extends IdleStateHandler {
         doorway.guests().add(ctx.channel());
         if (doorway.isClosing()) {
             dismissed = true;
-            ctx.close(); // The port is open still, for clients that speak kvctl's own protocol.
+            ctx.close(); // The port is still open, but only for clients of the native protocol.
         }
     }
 
@@ -78,7 +87,11 @@ final class GatewayConnection extends IdleStateHandler {
         return gone;
     }
 
-    /** Takes no more from the connection. @return done when what is under way there is answered */
+    /**
+     * Stops accepting requests from this connection.
+     *
+     * @return a future that completes when the connection's in-flight requests have been answered
+     */
     CompletableFuture<Void> dismiss() {
         if (!dismissed) {
             dismissed = true;
@@ -88,8 +101,9 @@ final class GatewayConnection extends IdleStateHandler {
     }
 
     /**
-     * Answers on their way may get lost when a connection is closed while its client sends. So a client that is dismissed is told
-     * that no more answers come, and closes the connection itself.
+     * Closes the connection, or only its output if it is being drained. Responses in transit can be lost if a socket is
+     * closed while the client is still sending, so a drained client is sent the end of the stream and closes the
+     * connection itself.
      */
     @Override
     public void close(ChannelHandlerContext ctx, ChannelPromise promise) throws Exception {
@@ -100,7 +114,8 @@ final class GatewayConnection extends IdleStateHandler {
             if (tls == null) {
                 socket.shutdownOutput(promise);
             } else {
-                tls.closeOutbound().addListener(said -> socket.shutdownOutput(promise)); // TLS has its own good-bye.
+                // TLS sends its close_notify alert first.
+                tls.closeOutbound().addListener(said -> socket.shutdownOutput(promise));
             }
         } else {
             super.close(ctx, promise);
@@ -110,7 +125,8 @@ final class GatewayConnection extends IdleStateHandler {
     @Override
     public void read(ChannelHandlerContext ctx) throws Exception {
         if (!goesOn) {
-            listeningMs = RealClock.nowMs(); // Until now the end may have waited behind what was not read.
+            // While reading was paused, the end of input may have been queued behind unread data.
+            listeningMs = RealClock.nowMs();
         }
         goesOn = false;
         super.read(ctx);
@@ -189,7 +205,8 @@ final class GatewayConnection extends IdleStateHandler {
         if (event.state() == IdleState.READER_IDLE && reads) {
             super.channelIdle(ctx, event);
         } else if (event.state() == IdleState.WRITER_IDLE && !reads && !event.isFirst()) {
-            // The first event comes in any case, and notes how far it is; the next ones only if that is still so.
+            // The first idle event always fires and records the write position; later ones fire only if that position
+            // has not changed.
             ctx.close();
         }
     }

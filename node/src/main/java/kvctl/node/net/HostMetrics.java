@@ -25,13 +25,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a node takes of its machine, and when its data was last saved. The helper thread does the looking, so that neither the loop
- * nor the sockets wait for a disk. For the event loop.
+ * Reports the node's use of host resources and the time of its last backup. Operations that may block run on a separate
+ * executor, so that neither the main loop nor socket I/O waits for the disk. Methods must be called on the event loop.
  */
 public final class HostMetrics {
     private static final Logger LOG = LoggerFactory.getLogger(HostMetrics.class);
 
-    /** A helper that takes longer waits for a disk or a name server. */
+    /**
+     * The timeout for tasks on the blocking executor. If a task takes longer, the executor is probably blocked on disk
+     * I/O or DNS.
+     */
     private static final long LOOK_MS = 2000;
 
     private final Path dataDirectory;
@@ -41,12 +44,12 @@ public final class HostMetrics {
     private final Supplier<List<Vitals.Link>> links;
     private volatile long backupMs;
 
-    // Those who ask while a task waits share it: clients can't fill the helper's queue.
+    // Concurrent callers share one pending task of each kind, so that clients cannot fill the executor's queue.
     private CompletableFuture<Costs> costs = CompletableFuture.completedFuture(null);
     private CompletableFuture<List<FileFlaw>> flaws = CompletableFuture.completedFuture(null);
     private CompletableFuture<Void> written = CompletableFuture.completedFuture(null);
 
-    /** The resources that the process has taken; 0 where the system does not tell. */
+    /** The resource usage of the process. A value is 0 if the operating system does not report it. */
     public record Costs(long processorMs, long collectorMs, long openFiles, long mostFiles) {
         private static final Costs UNKNOWN = new Costs(0, 0, 0, 0);
 
@@ -67,7 +70,11 @@ public final class HostMetrics {
         }
     }
 
-    /** @param tls null: connections are not encrypted */
+    /**
+     * Creates the metrics and loads the time of the last backup from the data directory.
+     *
+     * @param tls the node's TLS configuration, or null if connections are not encrypted
+     */
     public HostMetrics(Path dataDirectory, Tls tls, Executor helper, Supplier<List<Vitals.Link>> links) {
         this.dataDirectory = dataDirectory;
         this.backupFile = dataDirectory.resolve("last-backup");
@@ -78,16 +85,19 @@ public final class HostMetrics {
             backupMs = Math.max(
                     0, Long.parseLong(Files.readString(backupFile, US_ASCII).strip()));
         } catch (IOException | NumberFormatException e) {
-            backupMs = 0; // There was none, or the next one writes the file again.
+            backupMs = 0; // No backup was recorded, or the file is unreadable; the next backup rewrites it.
         }
     }
 
-    /** The time when the node was last told of a complete backup, ms since 1970; 0: never. */
+    /**
+     * Returns when this node was last notified of a completed backup, in milliseconds since the epoch, or 0 if it never
+     * was.
+     */
     public long backupMs() {
         return backupMs;
     }
 
-    /** The ends of the certificates that the node runs with; null without TLS. */
+    /** Returns the expiry times of the certificates that the node is using, or null if TLS is disabled. */
     public Tls.Ends ends() {
         return ends;
     }
@@ -96,14 +106,20 @@ public final class HostMetrics {
         return links.get();
     }
 
-    /** Never fails, and takes at most {@value #LOOK_MS} ms. */
+    /**
+     * Measures the resource usage of the process. The future never fails, and completes within
+     * {@value #TASK_TIMEOUT_MS} ms.
+     */
     public CompletableFuture<Costs> costs() {
         costs = costs.isDone() ? CompletableFuture.supplyAsync(Costs::now, helper) : costs;
         return costs.exceptionally(untold -> Costs.UNKNOWN)
                 .completeOnTimeout(Costs.UNKNOWN, LOOK_MS, TimeUnit.MILLISECONDS);
     }
 
-    /** Never fails, and takes at most {@value #LOOK_MS} ms. */
+    /**
+     * Handles a request to record a backup or to report the host's health. The future never fails, and completes within
+     * {@value #TASK_TIMEOUT_MS} ms.
+     */
     CompletableFuture<Response> answer(Request.OfMachine request) {
         if (request instanceof Request.NoteBackup) {
             backupMs = System.currentTimeMillis();
@@ -118,7 +134,10 @@ public final class HostMetrics {
                 .completeOnTimeout(busy, LOOK_MS, TimeUnit.MILLISECONDS);
     }
 
-    /** A container has no other users, and its engine chooses the rights of a volume. */
+    /**
+     * Finds ownership and permission problems in the data directory. World-readable files are ignored in a container,
+     * which has no other users and whose runtime chooses the permissions of a volume.
+     */
     private List<FileFlaw> findFlaws() {
         boolean isContained = System.getenv("KUBERNETES_SERVICE_HOST") != null
                 || Files.exists(Path.of("/.dockerenv"))
@@ -133,7 +152,10 @@ public final class HostMetrics {
                 System.currentTimeMillis(), taken.openFiles(), taken.mostFiles(), backupMs, ends, links(), found));
     }
 
-    /** The file is not synced: after a power cut the backup looks older than it is, and that errs on the safe side. */
+    /**
+     * Stores the time of the last backup without syncing the file. After a power failure the backup may look older than
+     * it is, which errs on the safe side.
+     */
     private void writeBackupTime() {
         try {
             AtomicFile.replace(backupFile, backupMs + "\n");

@@ -22,11 +22,13 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Tls;
 
 /**
- * One accepted connection: a hello, then either requests of a client or messages of a peer, never both. Bytes come in by
- * the event loop; answers are collected by the loop's thread during a turn and written in one piece at its end.
+ * Handles one inbound connection of the native protocol. After the hello, it carries either a client's requests or a
+ * peer's messages, never both. Input is read on the event loop. Responses are buffered by the main loop during an
+ * iteration and written in one batch at its end.
  *
- * <p>A client can make the node hold: {@value #MAX_IN_FLIGHT} requests, and answers of {@value #ANSWER_BYTES} bytes plus
- * one. A client that does not read its answers is not read from either (HAZARDS A1, A2).
+ * <p>A client can make the node hold at most {@value #MAX_IN_FLIGHT} requests, and {@value #MAX_RESPONSE_BYTES} bytes
+ * of responses plus one more response. As backpressure, the node stops reading from a client that does not read its
+ * responses (HAZARDS A1, A2).
  */
 public final class InboundConnection extends SimpleChannelInboundHandler<Frame> implements PendingRequest.ResponseSink {
     public static final int MAX_IN_FLIGHT = 1024;
@@ -34,10 +36,13 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     private static final String TOO_MANY = "More than " + MAX_IN_FLIGHT + " requests are waiting on this connection.";
     public static final long ANSWER_BYTES = 4 << 20;
 
-    /** Bytes that a request or an answer counts beside its keys and values. */
+    /** The memory that is charged for a request or response in addition to its keys and values. */
     static final int REQUEST_OVERHEAD_BYTES = 200;
 
-    /** Of frames that have begun and not ended, of all clients together: that memory is the peers', too. */
+    /**
+     * The limit on the bytes of partially received frames, across all clients. Peer connections depend on the same
+     * buffer memory.
+     */
     public static final long UNFINISHED_BYTES = 24 << 20;
 
     private static final int KEPT_BUFFER_BYTES = 64 << 10;
@@ -47,7 +52,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     private final AtomicInteger inFlight = new AtomicInteger();
     private final OutQueue out;
 
-    // Event loop only.
+    // These fields are accessed only on the event loop.
     private Channel channel;
     private Hello hello;
     private boolean isAdmin;
@@ -55,10 +60,13 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     private int unfinishedBytes;
     private boolean ignored;
 
-    /** Null unless the client counts as being beside another node; set before the first of its requests is taken. */
+    /**
+     * Applies injected faults if the client is treated as co-located with another node; otherwise null. It is set
+     * before the client's first request is processed.
+     */
     private ClientFaultFilter placed;
 
-    // Loop's thread only.
+    // Accessed only by the main loop.
     private BytesWriter answers = new BytesWriter(1 << 10);
 
     InboundConnection(Server server) {
@@ -116,20 +124,24 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         isAdmin = server.access().roleOf(said.token()) == Access.Role.ADMIN;
         ctx.pipeline().get(FrameDecoder.class).helloDone();
         if (!server.faults().cutTo(place(said))) {
-            ctx.writeAndFlush(server.welcome(said)); // A peer on a link that is cut that way knows, and does not wait.
+            // If a fault cuts this direction, the peer knows about it and does not wait for the reply.
+            ctx.writeAndFlush(server.welcome(said));
         }
         if (said.role() == Hello.Role.PEER) {
             server.peerArrived(said.nodeId(), this);
         }
     }
 
-    /** Without TLS the token alone makes a node of a client. */
+    /**
+     * Returns whether the remote side presented a node certificate. Without TLS this is always true, because the token
+     * alone authenticates a node.
+     */
     private static boolean isOfNode(ChannelHandlerContext ctx) {
         SslHandler ssl = ctx.pipeline().get(SslHandler.class);
         return ssl == null || Tls.isNode(ssl.engine().getSession());
     }
 
-    /** The node whose links this connection shares the faults of; 0: none. */
+    /** Returns the id of the node whose link faults apply to this connection, or 0 if there is none. */
     private static int place(Hello said) {
         return said.role() == Hello.Role.PEER ? said.nodeId() : said.at();
     }
@@ -185,7 +197,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         }
     }
 
-    /** Answers from the event loop: the request was never taken. */
+    /** Rejects a request with BUSY directly from the event loop. The request never reaches the main loop. */
     private void refuse(PendingRequest pending, String message) {
         inFlight.decrementAndGet();
         answer(pending.correlationId(), new Response.Refused(Response.Code.BUSY, message, 0));
@@ -233,7 +245,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         }
     }
 
-    /** The answer for a client that knows no keys with an end. */
+    /** Adapts a response for an older client that does not support TTLs. */
     private static Response forOlder(Request request, Response answer) {
         Response plain = answer instanceof Response.Relaxed relaxed ? relaxed.answer() : answer;
         if (plain instanceof Response.ViewPage view
@@ -247,7 +259,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         return answer.withoutTtls();
     }
 
-    /** Writes the answers that were collected. */
+    /** Writes the responses that were buffered during this iteration of the main loop. */
     private void flush() {
         out.write(channel, answers);
         answers.truncate(0);
@@ -275,7 +287,10 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         }
     }
 
-    /** Closes a connection that stopped inside a frame or does not read; called now and then by any thread. */
+    /**
+     * Closes the connection if it has stalled in the middle of a frame or the client does not read its responses. It is
+     * called periodically, from any thread.
+     */
     void closeIfStuck(long nowMs, long framePatienceMs, long readingPatienceMs) {
         channel.eventLoop().execute(() -> {
             FrameDecoder decoder = channel.pipeline().get(FrameDecoder.class);
@@ -290,7 +305,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         });
     }
 
-    /** Returns for how long answers have been waiting without the client reading any. */
+    /** Returns for how long responses have been pending without the client reading any of them. */
     long stalledMs(long nowMs) {
         return out.stuckMs(nowMs);
     }
