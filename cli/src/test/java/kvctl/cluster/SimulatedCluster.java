@@ -19,12 +19,16 @@ import kvctl.protocol.ShardMap;
 import kvctl.sim.Simulation;
 
 /**
- * Whole nodes with their network and disks on one virtual clock, in the thread that uses them: the same seed gives the
- * same run. A rule of the simulator that is broken ends it with a {@code RuleViolation}.
+ * A {@link Cluster} that simulates complete nodes, with their network and disks, on one virtual clock in the calling
+ * thread. It is deterministic: the same seed produces the same run. A violated simulator invariant aborts the run with
+ * a {@code RuleViolation}.
  */
 public final class SimulatedCluster implements Cluster {
     private static final int SHARDS = 12;
-    /** Logs are cut after so many entries, by seed. */
+    /**
+     * The possible numbers of log entries after which a snapshot is taken and the log is compacted. The seed selects
+     * one.
+     */
     private static final int[] SNAPSHOT_ENTRIES = {200, 8, 50};
 
     private static final long LIMIT_MS = 120_000;
@@ -35,14 +39,16 @@ public final class SimulatedCluster implements Cluster {
     private final ClusterFaults faults;
 
     /**
-     * Starts all nodes, and waits until they have leaders.
+     * Starts all nodes and waits until the groups have leaders.
      *
-     * @param members the group g1 is on the first so many nodes, the controller on the first three
+     * @param members the number of replicas of group g1, which are placed on the first nodes; the controller is on the
+     *     first three nodes
      */
     public SimulatedCluster(long seed, int nodes, int members) {
         List<Integer> first = IntStream.rangeClosed(1, members).boxed().toList();
         int entries = SNAPSHOT_ENTRIES[(int) Math.floorMod(seed, (long) SNAPSHOT_ENTRIES.length)];
-        Topology.Settings usual = Topology.Settings.DEFAULT; // Cases and scripts count on the timers of real nodes.
+        // Test cases and scripts rely on the timeouts of real nodes.
+        Topology.Settings usual = Topology.Settings.DEFAULT;
         Topology.Settings settings = new Topology.Settings(
                 usual.heapBytes(), entries, usual.snapshotBytes(), usual.heartbeatMs(), usual.electionMs(), true);
         Topology topology =
@@ -121,7 +127,7 @@ public final class SimulatedCluster implements Cluster {
         nodes.forEach(node -> cluster.start(map.nodeId(node)));
     }
 
-    /** Lets nodes stand still, as SIGSTOP does. */
+    /** Pauses the nodes, simulating SIGSTOP. */
     public void pause(Collection<String> nodes) {
         servers(nodes).filter(SimServer::runs).forEach(SimServer::pause);
     }
@@ -134,14 +140,14 @@ public final class SimulatedCluster implements Cluster {
         return nodes.stream().map(map::nodeId).map(cluster::server);
     }
 
-    // --- the end ---
+    // --- final checks ---
 
-    /** Waits until nothing is under way, and compares all replicas. Nothing may be broken any more. */
+    /** Waits until no operations are in flight and then compares all replicas. All faults must have been healed. */
     public void awaitQuiet() {
         cluster.awaitQuiet(LIMIT_MS);
     }
 
-    /** Of all that has happened. */
+    /** Returns a hash of all events in the simulation so far. */
     public long hash() {
         return cluster.simulation().trace().hash();
     }

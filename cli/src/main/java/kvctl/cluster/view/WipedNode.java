@@ -8,24 +8,27 @@ import kvctl.protocol.Role;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/** A node whose data directory was deleted: what to say of it, and what can be done. */
+/** Detects nodes whose data directory was deleted, and provides the error message and recovery hint for them. */
 public final class WipedNode {
     private WipedNode() {}
 
-    /** The node runs with an empty directory, and the others have not let it in with that yet. */
+    /** Returns true if the node is running with an empty data directory and its peers have not yet readmitted it. */
     public static boolean is(NodeStatus status) {
         return status.replicas().stream().anyMatch(replica -> replica.is(Role.WIPED));
     }
 
-    /** The node runs with an empty directory, and waits for others that may know whether the cluster has begun. */
+    /**
+     * Returns true if the node is running with an empty data directory and is waiting for peers that may know whether
+     * the cluster has already been bootstrapped.
+     */
     public static boolean isNew(NodeStatus status) {
         return status.replicas().stream().anyMatch(replica -> replica.is(Role.NEW));
     }
 
     /**
-     * Those that can't start without their directory.
+     * Returns the names of the nodes that are down and cannot start because they have lost their data directory.
      *
-     * @param dir the cluster's state on this machine; null if it is elsewhere
+     * @param dir the cluster's local state directory, or null for a remote cluster
      */
     public static List<String> among(ClusterView view, ClusterDir dir) {
         return view.nodes().stream()
@@ -45,7 +48,7 @@ public final class WipedNode {
                 + " again; if it is lost, kvctl node replace " + node + " makes it copy everything from the others";
     }
 
-    /** Both, beside what the user asked for. */
+    /** Returns the message and the recovery hint on two lines, to be shown in addition to a command's normal output. */
     public static String note(String node) {
         return text(node) + "\n" + hint(node);
     }

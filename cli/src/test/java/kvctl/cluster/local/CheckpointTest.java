@@ -20,7 +20,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What becomes of the files, without a node. */
+/** Tests saving and restoring checkpoints at the file level, without running any node. */
 final class CheckpointTest {
     private static final Topology TOPOLOGY = Topology.defaults("demo", 2, 1, 7101);
     private static final List<String> NODES = List.of("n1", "n2");
@@ -103,7 +103,7 @@ final class CheckpointTest {
         }
     }
 
-    /** A crash between any two of its steps; the steps are those of {@link Swap}. */
+    /** Simulates a crash between each pair of steps of a {@link CheckpointRestore}. */
     @Test
     void whatWasCutShortIsFinishedByTheNext() throws IOException {
         Path incoming = dir.root().resolve("restoring");

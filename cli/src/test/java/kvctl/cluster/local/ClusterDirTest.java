@@ -26,6 +26,7 @@ import kvctl.text.UserException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests the files in a local cluster's state directory and the selection of the current cluster. */
 class ClusterDirTest {
     @TempDir
     Path temp;
@@ -144,7 +145,7 @@ class ClusterDirTest {
         assertThat(ClusterDir.current(temp)).contains(late);
     }
 
-    /** Else the next write would go to another cluster. */
+    /** If killing all nodes changed the current cluster, the next write would go to a different cluster. */
     @Test
     void whoseNodesWereKilledStaysTheCurrentOneUntilItIsBroughtDown() throws IOException {
         ClusterDir early = ClusterDir.of(temp, "early");
@@ -179,7 +180,9 @@ class ClusterDirTest {
         assertThat(ClusterDir.current(temp)).contains(late);
     }
 
-    /** New clusters all begin at the same port, and a command by address may delete data. */
+    /**
+     * New clusters all use the same default ports, and a command that selects its cluster by address may delete data.
+     */
     @Test
     void anAddressMeansTheClusterThatRunsThere() throws IOException {
         ClusterDir down = ClusterDir.of(temp, "a-down");
@@ -195,7 +198,10 @@ class ClusterDirTest {
         assertThat(down.exists()).isTrue();
     }
 
-    /** After a reboot, when nothing runs: the cluster that has the data must not look as if it were gone. */
+    /**
+     * After a reboot no node is running, but the error must not suggest that the existing cluster and its data are
+     * lost.
+     */
     @Test
     void whoseClusterIsDownIsToldHowToStartThatOneAndNoOther() throws IOException {
         assertThat(said("get", "a")).isEqualTo("No cluster is running here.\nhint: kvctl cluster up\n");
@@ -254,7 +260,7 @@ class ClusterDirTest {
         assertThat(dir.root()).doesNotExist();
     }
 
-    /** All that a command prints. */
+    /** Runs a command and returns its combined standard output and standard error. */
     private String said(String... words) {
         ByteArrayOutputStream all = new ByteArrayOutputStream();
         Map<String, String> env = Map.of("KVCTL_HOME", temp.toString());

@@ -17,6 +17,7 @@ import kvctl.cli.core.shell.Shell;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests how kvctl's state directory is located, and the errors reported when it cannot be used. */
 class HomeTest {
     private final TestConsole kv = new TestConsole();
 
@@ -32,7 +33,10 @@ class HomeTest {
         assertThat(Home.of(Map.of())).isEqualTo(Path.of(System.getProperty("user.home"), ".local/state/kvctl"));
     }
 
-    /** As in a container that runs as a bare number: Java calls such a user's home "?". */
+    /**
+     * In a container that runs under a numeric uid with no entry in the user database, Java reports the home directory
+     * as "?".
+     */
     @Test
     void aUserThatNobodyListsHasOnePlaceInAllFolders() {
         String listed = System.setProperty("user.home", "?");
@@ -61,7 +65,7 @@ class HomeTest {
         assertThat(Home.hint(home, new AccessDeniedException("/etc/shadow"))).isNull();
     }
 
-    /** A file, below a file, and where nobody can write. */
+    /** Covers a state directory that is a regular file, is below a regular file, or is in an unwritable location. */
     @Test
     void aHomeThatCannotBeUsedIsNoBug() throws IOException {
         Path file = Files.createFile(dir.resolve("a-file"));

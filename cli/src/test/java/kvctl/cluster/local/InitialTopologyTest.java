@@ -7,6 +7,7 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.Test;
 
+/** Tests deriving a new cluster's topology from a cluster whose nodes or groups have changed. */
 class InitialTopologyTest {
     private static final Topology THREE = Topology.defaults("t", 3, 2, 7101);
 

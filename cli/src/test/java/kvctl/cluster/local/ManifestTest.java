@@ -13,6 +13,7 @@ import kvctl.protocol.Request;
 import kvctl.text.UserException;
 import org.junit.jupiter.api.Test;
 
+/** Tests the serialization and format version check of checkpoint manifests. */
 final class ManifestTest {
     private static final Manifest MOMENT = new Manifest(
             5,

@@ -13,7 +13,7 @@ import kvctl.cluster.process.PortHolder;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** With real processes: a shell that waits. */
+/** Tests {@link ProcessRef} against a real process, a shell that sleeps in a loop. */
 class ProcessRefTest {
     private Process child;
 

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Which directory a running stage belongs to. */
+/** Tests that a running program host is associated with the directory that it was started for. */
 class ProgramHostDirTest {
     @TempDir
     Path temp;
@@ -22,7 +22,7 @@ class ProgramHostDirTest {
         stage.write(ProcessRef.self());
     }
 
-    /** The next start of a node would start a second stage otherwise. */
+    /** If the host were not found through a symbolic link, the next node start would launch a second host. */
     @Test
     void aStageIsFoundThroughALinkToItsHome() throws IOException {
         ProgramHostDir linked = stageIn(Files.createSymbolicLink(temp.resolve("link"), temp.resolve("home")));

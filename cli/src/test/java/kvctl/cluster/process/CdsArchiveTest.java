@@ -10,6 +10,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests where class data sharing (CDS) archives are stored, and when they are built and used. */
 class CdsArchiveTest {
     @TempDir
     Path temp;

@@ -11,6 +11,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests reading the end of a log file and following it across appends and rotation. */
 class LogTailTest {
     @TempDir
     Path temp;

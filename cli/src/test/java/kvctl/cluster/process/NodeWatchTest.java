@@ -13,6 +13,7 @@ import kvctl.cluster.local.ProcessRef;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests that state changes of node processes are reported to the listener. */
 final class NodeWatchTest {
     @TempDir
     Path home;

@@ -12,6 +12,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
+/** Tests that suspended processes resume when the freezer is closed or its JVM is killed. */
 final class ProcessFreezerTest {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
@@ -57,7 +58,7 @@ final class ProcessFreezerTest {
         await().atMost(PATIENCE).until(() -> ref.life() == Life.RUNNING);
     }
 
-    /** Stops a process and never lets it go on. */
+    /** A helper program that suspends a process and never resumes it. */
     static final class Maker {
         private Maker() {}
 

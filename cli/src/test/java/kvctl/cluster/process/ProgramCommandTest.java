@@ -12,6 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+/** Tests placeholder substitution in an external program's command, and the messages that explain its exit. */
 final class ProgramCommandTest {
     @TempDir
     Path folder;

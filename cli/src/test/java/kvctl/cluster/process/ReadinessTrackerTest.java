@@ -16,6 +16,7 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.Test;
 
+/** Tests which groups are awaited during startup, and the reasons given when a group cannot get a leader. */
 class ReadinessTrackerTest {
     private static final ShardMap MAP = Topology.parse("t", """
             cluster: t
@@ -26,7 +27,11 @@ class ReadinessTrackerTest {
 
     private final Map<String, List<NodeStatus.Replica>> said = new TreeMap<>();
 
-    /** @param leaderId as the node knows it; 0: it knows none */
+    /**
+     * Adds a replica to the status that a node reports.
+     *
+     * @param leaderId the leader known to the node, or 0 if it knows none
+     */
     private ReadinessTrackerTest says(String node, String group, String role, int leaderId) {
         int groupId = MAP.group(group).groupId();
         said.computeIfAbsent(node, each -> new ArrayList<>())
@@ -108,7 +113,7 @@ class ReadinessTrackerTest {
         assertThat(started("n1").obstacles(List.of(late), true)).hasSize(1);
     }
 
-    /** 'cluster repair' says then that it has everything. */
+    /** The wait is needed because 'cluster repair' reports afterwards that the node has all of its data. */
     @Test
     void aNodeThatCopiesWhatItLostIsWaitedFor() {
         says("n1", "g1", "forgetful", 0).says("n2", "g1", "leader", 2).says("n3", "g1", "follower", 2);

@@ -11,8 +11,12 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.Test;
 
+/** Tests the detection of groups in which too many replicas lost their data, and the recovery hints. */
 final class LostQuorumsTest {
-    /** A group of three nodes with these roles; null: the node does not answer. */
+    /**
+     * Evaluates a three-node group whose replicas have the given roles. A null role means that the node does not
+     * respond.
+     */
     private static LostQuorums lost(String... roles) {
         List<ShardMap.Node> places = new ArrayList<>();
         List<ClusterView.Node> nodes = new ArrayList<>();
