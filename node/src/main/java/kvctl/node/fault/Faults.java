@@ -18,9 +18,9 @@ import kvctl.protocol.Request;
 import kvctl.storage.DiskFaults;
 
 /**
- * The faults in force in one node (HAZARDS A10). They are changed on the event loop that serves all of the node's
- * connections, so that a change is complete, on every connection, before it is acknowledged; anybody may ask. They end by
- * the node's own monotonic clock, and with its process.
+ * The registry of a node's active injected faults (HAZARDS A10). Faults are changed only on the event loop that serves
+ * all of the node's connections, so a change has taken effect on every connection before it is acknowledged. Any thread
+ * may query them. Faults expire by the node's own monotonic clock, and do not outlive its process.
  */
 public final class Faults {
     private static final long GOLDEN = 0x9E3779B97F4A7C15L;
@@ -28,7 +28,7 @@ public final class Faults {
     private final int selfId;
     private volatile int nodes;
     private final boolean enabled;
-    private final Map<String, Injected> injected = new LinkedHashMap<>(); // event loop only
+    private final Map<String, Injected> injected = new LinkedHashMap<>(); // Accessed only on the event loop.
     private final Set<PartitionFilter> gates = ConcurrentHashMap.newKeySet();
     private final Probes probes = new Probes();
     private final DiskFaultInjector disk = new DiskFaultInjector();
@@ -40,23 +40,27 @@ public final class Faults {
     private boolean hasOnlyLinks;
     private boolean hasStreams;
 
-    /** The node's side that talks to others. Called on the event loop. */
+    /** Callbacks into the node's network layer, which are invoked on the event loop. */
     public interface Links {
-        /** What is in force has changed. */
+        /** Called after the set of active faults has changed. */
         void obey();
 
-        /** Sends a probe to another node. */
+        /** Sends a connectivity probe to another node. */
         void probe(int to, long number);
     }
 
-    /** The clock by which faults end, and tasks on the event loop. */
+    /** Provides the clock by which faults expire, and schedules tasks on the event loop. */
     public interface Timer {
         long nowMs();
 
         void later(long ms, Runnable task);
     }
 
-    /** @param eventLoop null before the start */
+    /**
+     * A timer backed by the system's monotonic clock and a real event loop.
+     *
+     * @param eventLoop the event loop, or null before the node has started
+     */
     private record OfEventLoop(ScheduledExecutorService eventLoop) implements Timer {
         @Override
         public long nowMs() {
@@ -71,7 +75,10 @@ public final class Faults {
 
     private record Injected(Request.InjectFault request, long sinceMs, long untilMs, List<ActiveFault> rules) {}
 
-    /** What everybody looks at; arrays are indexed by node id and hold null where a link is sound. */
+    /**
+     * An immutable view of the active faults that any thread may read. The arrays are indexed by node id and contain
+     * null for links without faults.
+     */
     private record InForce(
             LinkRules[] messages, LinkRules[] fromClients, LinkRules[] toClients, Map<String, String> texts) {
         static InForce none() {
@@ -80,8 +87,10 @@ public final class Faults {
     }
 
     /**
-     * @param nodes the highest id; they count from 1
-     * @param enabled the node was started for it
+     * Creates a registry with no active faults.
+     *
+     * @param maxNodeId the highest node id; ids start at 1
+     * @param enabled whether the node was started with fault injection enabled
      */
     public Faults(int selfId, int nodes, boolean enabled) {
         this.selfId = selfId;
@@ -90,19 +99,22 @@ public final class Faults {
         this.inForce = InForce.none();
     }
 
-    /** Of a node that was not started for faults: there never are any. */
+    /** Returns a registry for a node with fault injection disabled. It never contains any faults. */
     public static Faults off() {
         return new Faults(0, 0, false);
     }
 
-    /** The faults of a node that runs somebody's own program, whose disk and clock are out of reach. */
+    /**
+     * Creates a registry that supports only link faults. It is used for external programs, whose disk and clock kvctl
+     * cannot control.
+     */
     public static Faults ofLinks(int selfId, int nodes) {
         Faults faults = new Faults(selfId, nodes, true);
         faults.hasOnlyLinks = true;
         return faults;
     }
 
-    /** The faults of a program whose links carry streams of bytes, in which no messages can be told apart. */
+    /** Creates a registry for an external program whose links carry byte streams without message boundaries. */
     public static Faults ofStreams(int selfId, int nodes) {
         Faults faults = ofLinks(selfId, nodes);
         faults.hasStreams = true;
@@ -117,7 +129,10 @@ public final class Faults {
         return hasOnlyLinks;
     }
 
-    /** Before the first connection. */
+    /**
+     * Attaches the registry to the event loop and the network layer. Must be called before the first connection is
+     * opened.
+     */
     public void start(ScheduledExecutorService eventLoop, Links newLinks) {
         start(new OfEventLoop(eventLoop), newLinks);
     }
@@ -127,7 +142,7 @@ public final class Faults {
         links = newLinks;
     }
 
-    /** Nodes may have come. @param highestId of all */
+    /** Raises the highest known node id, because nodes may have been added to the cluster. */
     public void know(int highestId) {
         nodes = Math.max(nodes, highestId);
     }
@@ -136,30 +151,40 @@ public final class Faults {
         return enabled;
     }
 
-    // --- what is in force, for any thread ---
+    // --- queries, safe on any thread ---
 
-    /** What becomes of messages to another node; null: nothing. Its dice belong to the node's loop. */
+    /**
+     * Returns the fault rules for messages to another node, or null if there are none. Only the node's main loop may
+     * use their random sources.
+     */
     public LinkRules messagesTo(int nodeId) {
         return at(inForce.messages, nodeId);
     }
 
-    /** What becomes of what comes from another node: bytes of that peer, and requests of clients that were put beside it. Its dice belong to the event loop. */
+    /**
+     * Returns the fault rules for traffic from another node, or null if there are none. They apply to that peer's bytes
+     * and to the requests of clients co-located with it. Only the network event loop may use their random sources.
+     */
     public LinkRules fromClientsAt(int nodeId) {
         return at(inForce.fromClients, nodeId);
     }
 
-    /** What becomes of what goes to another node: bytes to that peer, and answers to clients that were put beside it. Its dice belong to the event loop. */
+    /**
+     * Returns the fault rules for traffic to another node, or null if there are none. They apply to the bytes sent to
+     * that peer and to the responses to clients co-located with it. Only the network event loop may use their random
+     * sources.
+     */
     public LinkRules toClientsAt(int nodeId) {
         return at(inForce.toClients, nodeId);
     }
 
-    /** True if nothing may get to that node. */
+    /** Returns true if the link to the given node is cut. */
     public boolean cutTo(int nodeId) {
         LinkRules rules = toClientsAt(nodeId);
         return rules != null && rules.cut();
     }
 
-    /** True if nothing of that node may be taken. */
+    /** Returns true if the link from the given node is cut. */
     public boolean cutFrom(int nodeId) {
         LinkRules rules = fromClientsAt(nodeId);
         return rules != null && rules.cut();
@@ -169,17 +194,19 @@ public final class Faults {
         return nodeId < rules.length ? rules[nodeId] : null;
     }
 
-    /** Ids of all faults in force, in the order in which they were made. */
+    /** Returns the ids of all active faults, in the order in which they were injected. */
     public List<String> ids() {
         return List.copyOf(inForce.texts.keySet());
     }
 
-    /** The same, with what was asked for behind each id and a blank. */
+    /** Returns one string per active fault, in injection order, consisting of its id, a space and its description. */
     public Collection<String> texts() {
         return inForce.texts.values();
     }
 
-    /** The clock that timers run by, when the real one shows {@code realMs}. */
+    /**
+     * Returns the time that the node's timers see, with clock faults applied, when the real clock reads {@code realMs}.
+     */
     public long clock(long realMs) {
         return skew.at(realMs);
     }
@@ -188,7 +215,7 @@ public final class Faults {
         return disk;
     }
 
-    /** A probe has come, all the way to the node's loop. */
+    /** Records that a connectivity probe from another node has reached this node's main loop. */
     public void probeArrived(int from, long number) {
         probes.arrived(from, number, nowMs());
     }
@@ -201,7 +228,7 @@ public final class Faults {
         return heldBytes;
     }
 
-    // --- for requests, on the event loop ---
+    // --- request handling, on the event loop ---
 
     int selfId() {
         return selfId;
@@ -219,7 +246,10 @@ public final class Faults {
         links.probe(to, number);
     }
 
-    /** How many rules there are, without those of that fault; -1 if there is no room for one more fault. */
+    /**
+     * Returns the number of active rules, excluding those of the fault with the given id. Returns -1 if that fault is
+     * new and the limit on faults has been reached.
+     */
     int rulesBeside(String id) {
         if (injected.size() >= Limits.FAULTS_MAX && !injected.containsKey(id)) {
             return -1;
@@ -248,22 +278,26 @@ public final class Faults {
     }
 
     /**
-     * Runs the action when the system, too, has closed what was closed just now. The JDK keeps a closed socket of a
-     * selector open until the next selection, and so long the system goes on sending; a task that becomes due later than
-     * the running ones is preceded by a selection.
+     * Runs the action once the operating system has closed the sockets that were just closed in Java. The JDK keeps a
+     * socket that is registered with a selector open until the next select call, and until then the operating system
+     * keeps sending. The event loop always calls select before a task that becomes due after the currently running
+     * ones.
      */
     void afterSettling(Runnable action) {
         timer.later(1, () -> timer.later(1, action));
     }
 
-    /** @param id empty: all */
+    /** Removes the fault with the given id, or all faults if the id is empty. */
     void heal(String id) {
         if (injected.keySet().removeIf(each -> id.isEmpty() || each.equals(id))) {
             change();
         }
     }
 
-    /** The timer of one that was replaced may come too early for its successor: this only takes what is over. */
+    /**
+     * Removes the faults whose duration has elapsed. Each deadline is checked, because the timer of a replaced fault
+     * may fire before its replacement expires.
+     */
     private void expire() {
         long nowMs = nowMs();
         if (injected.values().removeIf(each -> each.untilMs <= nowMs)) {
@@ -306,7 +340,7 @@ public final class Faults {
         links.obey();
     }
 
-    /** The rules of each link from here, or to here, by the node at its other end. */
+    /** Builds the fault rules of every outbound or every inbound link, indexed by the id of the remote node. */
     private LinkRules[] links(List<ActiveFault> rules, boolean fromHere, ActiveFault.Traffic traffic) {
         LinkRules[] links = new LinkRules[nodes + 1];
         for (int other = 1; other <= nodes; other++) {

@@ -5,8 +5,9 @@ import java.util.SplittableRandom;
 import kvctl.protocol.Fault;
 
 /**
- * The rules in force on one directed link, for one kind of traffic. Immutable but for dice and hits; the dice belong to
- * the one thread that has that traffic, the rest is for any.
+ * The active fault rules for one direction of a link and one kind of traffic. Instances are immutable except for their
+ * random sources and hit counters. Only the thread that handles that kind of traffic may use the random sources;
+ * everything else is thread-safe.
  */
 public final class LinkRules {
     private final List<ActiveFault> rules;
@@ -29,12 +30,12 @@ public final class LinkRules {
         return clogged;
     }
 
-    /** Something met the cut. */
+    /** Records that traffic was blocked because the link is cut. */
     public void hitCut() {
         hit(Fault.Cut.class);
     }
 
-    /** Something found no room among what is held back, and is lost. */
+    /** Records that a message was dropped because the queue of delayed messages was full. */
     void hitFull() {
         rules.stream().filter(rule -> holds(rule.fault())).findFirst().ifPresent(ActiveFault::hitAndLose);
     }
@@ -51,7 +52,7 @@ public final class LinkRules {
         hit(Fault.Throttle.class);
     }
 
-    /** The rate of the narrowest throttle; {@code Integer.MAX_VALUE} if there is none. */
+    /** Returns the rate of the strictest throttle, or {@code Integer.MAX_VALUE} if the link is not throttled. */
     public int bytesPerS() {
         int least = Integer.MAX_VALUE;
         for (ActiveFault rule : rules) {
@@ -70,7 +71,7 @@ public final class LinkRules {
         }
     }
 
-    /** Rolls for one thing: is it lost? */
+    /** Decides at random whether one message is dropped. */
     boolean loses() {
         for (ActiveFault rule : rules) {
             if (rule.fault() instanceof Fault.Drop drop && met(rule, drop.chance())) {
@@ -80,7 +81,7 @@ public final class LinkRules {
         return false;
     }
 
-    /** Rolls: how many more times does it come? */
+    /** Decides at random how many extra copies of one message are delivered. */
     int duplicates() {
         int more = 0;
         for (ActiveFault rule : rules) {
@@ -91,7 +92,7 @@ public final class LinkRules {
         return more;
     }
 
-    /** Rolls: how late is it? */
+    /** Returns the delay for one message in milliseconds, including random jitter. */
     public long delayMs() {
         long sum = 0;
         for (ActiveFault rule : rules) {
@@ -104,7 +105,10 @@ public final class LinkRules {
         return sum;
     }
 
-    /** Rolls: for how long may others overtake it? 0: not at all. */
+    /**
+     * Decides at random how long one message is held back so that others can overtake it. Returns 0 if it is not
+     * reordered.
+     */
     long heldBackMs() {
         long sum = 0;
         for (ActiveFault rule : rules) {

@@ -11,10 +11,11 @@ import io.netty.util.ReferenceCountUtil;
 import java.io.IOException;
 
 /**
- * The outermost part of a connection: as soon as it is known who is at its other end, no byte passes in a direction that
- * is cut, whoever wrote it. Where bytes of such a direction may wait in the connection, it is closed with a reset, which
- * throws away what the system still holds. What TCP itself acknowledges can't be kept back. One per connection, on its
- * event loop.
+ * Enforces network partitions as the first handler in a connection's pipeline. Once the remote node is known, the
+ * filter discards all bytes in a direction that is cut, regardless of which handler wrote them. If such bytes may
+ * already be buffered in the connection, it is closed with a TCP reset, which discards the operating system's buffers.
+ * TCP's own acknowledgements cannot be blocked. Each connection has its own instance, which is confined to its event
+ * loop.
  */
 public final class PartitionFilter extends ChannelDuplexHandler {
     private static final IOException CUT = new IOException("cut by a fault", null) {
@@ -22,7 +23,7 @@ public final class PartitionFilter extends ChannelDuplexHandler {
 
         @Override
         public Throwable fillInStackTrace() {
-            return this; // One for all: it says nothing of where.
+            return this; // The exception instance is shared, so a stack trace would be meaningless.
         }
     };
 
@@ -42,23 +43,23 @@ public final class PartitionFilter extends ChannelDuplexHandler {
         this.peer = dialled;
     }
 
-    /** Of a connection to another node, which carries messages from here. */
+    /** Creates the filter for an outbound connection, which carries this node's messages to a peer. */
     public static PartitionFilter dialled(Faults faults, int peerId) {
         return new PartitionFilter(faults, true, peerId);
     }
 
-    /** Of a connection that was accepted: who it is shows by its hello. */
+    /** Creates the filter for an accepted connection, whose remote side is unknown until its hello message is read. */
     public static PartitionFilter accepted(Faults faults) {
         return new PartitionFilter(faults, false, 0);
     }
 
     /**
-     * The hello of an accepted connection was read.
+     * Identifies the remote side of an accepted connection after its hello message has been read.
      *
-     * @param nodeId of the peer, or that a client is beside
-     * @param isPeer otherwise it is a client
-     * @param onChange is run when what is in force has changed
-     * @return false if the hello must be taken as not received
+     * @param nodeId the id of the peer, or of the node that the client is co-located with
+     * @param isPeer true for a peer, false for a client
+     * @param onChange runs whenever the active faults change
+     * @return false if the link is cut and the hello must be treated as not received
      */
     public boolean metWith(int nodeId, boolean isPeer, Runnable onChange) {
         remote = nodeId;
@@ -75,7 +76,7 @@ public final class PartitionFilter extends ChannelDuplexHandler {
         return false;
     }
 
-    /** For the event loop: does what the faults in force now ask for. */
+    /** Resets the connection if the changed faults require it. Must be called on the event loop. */
     void obey() {
         boolean in = faults.cutFrom(remote);
         boolean out = faults.cutTo(remote);
@@ -92,14 +93,15 @@ public final class PartitionFilter extends ChannelDuplexHandler {
         return buffer != null && buffer.totalPendingWriteBytes() > 0;
     }
 
-    /** Closes so that nothing more of what was written arrives. */
+    /** Closes the connection with a TCP reset, so that no buffered data is delivered. */
     public void reset() {
         try {
             channel.config().setOption(ChannelOption.SO_LINGER, 0);
         } catch (ChannelException e) {
-            // Closed already: its other end was quicker.
+            // The remote side has already closed the connection.
         }
-        outermost.close(); // Not by the channel: TLS would say good-bye first.
+        // Close through this handler's context, because closing the channel would make TLS send close_notify first.
+        outermost.close();
     }
 
     @Override

@@ -6,7 +6,7 @@ import java.util.List;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
 
-/** The newest probes that came from other nodes. Safe for use by many threads. */
+/** Records the most recent connectivity probes received from other nodes. This class is thread-safe. */
 public final class Probes {
     private record Arrival(int from, long number, long atMs) {}
 

@@ -11,11 +11,11 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
 /**
- * The faults of one simulated process. Commands make them as in a real node, at a {@link FaultRequestHandler}, and the same rules and dice
- * enforce them.
+ * Fault injection for one simulated process. As in a real node, commands inject faults through a
+ * {@link FaultRequestHandler}, and the same rules and random sources apply them.
  */
 public final class SimFaults {
-    /** The process, whose clock and timers are virtual. */
+    /** The simulated process, which provides a virtual clock, timers and network callbacks. */
     public interface Host extends Faults.Timer, Faults.Links {}
 
     private final Host host;
@@ -24,12 +24,16 @@ public final class SimFaults {
     private final Map<Integer, Way> toNodes = new TreeMap<>();
     private final List<Way> holding = new ArrayList<>();
 
-    /** Null: the replicas have the clock of the process. */
+    /** The clock that the replicas use, or null if they use the process clock directly. */
     private ReplicaClock clock;
 
     private long sleptMs;
 
-    /** @param nodes the highest id */
+    /**
+     * Creates the fault injection state of a simulated node.
+     *
+     * @param maxNodeId the highest node id in the cluster
+     */
     public SimFaults(int nodeId, String name, int nodes, Host host) {
         this.host = host;
         this.faults = new Faults(nodeId, nodes, true);
@@ -58,22 +62,22 @@ public final class SimFaults {
 
     // --- links ---
 
-    /** The way of messages to another node. */
+    /** Returns the link that carries messages to another node. */
     public Way toNode(int nodeId) {
         return toNodes.computeIfAbsent(nodeId, to -> new Way(() -> faults.messagesTo(to)));
     }
 
-    /** A new way for the requests of a client that is beside that node. */
+    /** Creates a link for the requests of a client that is co-located with the given node. */
     public Way fromClientAt(int nodeId) {
         return new Way(() -> faults.fromClientsAt(nodeId));
     }
 
-    /** A new way for the answers to such a client. */
+    /** Creates a link for the responses to a client that is co-located with the given node. */
     public Way toClientAt(int nodeId) {
         return new Way(() -> faults.toClientsAt(nodeId));
     }
 
-    /** One direction of a link. */
+    /** One direction of a simulated link, which applies the active faults to its messages. */
     public final class Way {
         private final Supplier<LinkRules> rules;
         private final DelayedMessageQueue<Runnable> held = new DelayedMessageQueue<>(faults);
@@ -83,7 +87,12 @@ public final class SimFaults {
             this.rules = rules;
         }
 
-        /** @param onward is run now, later, twice or never, as the rules say */
+        /**
+         * Sends a message over the link.
+         *
+         * @param delivery delivers the message; depending on the faults it runs immediately, later, more than once or
+         *     never
+         */
         public void pass(int bytes, Runnable onward) {
             LinkRules now = rules.get();
             if (now == null) {
@@ -108,14 +117,17 @@ public final class SimFaults {
         }
     }
 
-    // --- the clock ---
+    // --- clock ---
 
-    /** The replicas get the clock that they have in a real node: faults bend it, and it leaves out a standstill. */
+    /**
+     * Gives the replicas the same clock as in a real node, which is subject to clock faults and does not count process
+     * pauses.
+     */
     public void useReplicaClock() {
         clock = new ReplicaClock(host.nowMs(), 0, faults::clock);
     }
 
-    /** The time that the replicas are given. */
+    /** Returns the current time as the replicas see it. */
     public long replicaMs() {
         if (clock == null) {
             return host.nowMs();
@@ -125,20 +137,25 @@ public final class SimFaults {
         return nowMs;
     }
 
-    /** As {@link ReplicaClock#takeSkippedMs}. */
+    /** Returns and resets the time that the replica clock has not counted. See {@link ReplicaClock#takeSkippedMs}. */
     public long takeSkippedMs() {
         return clock == null ? 0 : clock.takeSkippedMs();
     }
 
-    /** The loop means to sleep so long. @return the time of the process at which it wakes */
+    /**
+     * Records that the node's loop is about to sleep for the given time, so that the sleep is not mistaken for a
+     * process pause.
+     *
+     * @return the process time at which the loop wakes up
+     */
     public long sleep(long ms) {
         sleptMs = ms;
         return host.nowMs() + ms;
     }
 
-    // --- the disk ---
+    // --- disk ---
 
-    /** How much longer a sync takes. */
+    /** Returns the extra time that slow-disk faults add to each sync. */
     public long syncMs() {
         return faults.brokenDisk().syncMs();
     }

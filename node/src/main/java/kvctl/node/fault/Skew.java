@@ -1,18 +1,18 @@
 package kvctl.node.fault;
 
 /**
- * What faults make of a clock, on top of what they made of it before: {@code base + (real - since) * rate + jump}. Changing
- * the rate makes no jump. Immutable.
+ * The cumulative effect of clock faults, as an immutable mapping from real time to skewed time:
+ * {@code base + (real - since) * rate + jump}. Changing the rate does not make the clock jump.
  */
 record Skew(long sinceMs, long baseMs, int permille, long jumpMs) {
-    /** A clock that is right. */
+    /** The mapping for a clock without skew. */
     static final Skew NONE = new Skew(0, 0, 1000, 0);
 
     long at(long realMs) {
         return baseMs + (realMs - sinceMs) * permille / 1000 + jumpMs;
     }
 
-    /** From now on it goes at this rate, and has jumped by so much in all. */
+    /** Returns a skew that runs at the given rate from {@code realMs} onward and has the given total jump offset. */
     Skew change(long realMs, int newPermille, long newJumpMs) {
         return new Skew(realMs, at(realMs) - jumpMs, newPermille, newJumpMs);
     }

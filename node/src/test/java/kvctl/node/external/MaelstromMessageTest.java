@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
+/** Tests parsing and encoding of Maelstrom messages, including random and corrupt input. */
 final class MaelstromMessageTest {
     private static final List<String> WORDS =
             List.of("type", "body", "dest", "}", "\"", "\\", "\n", "\t", "दिल्ली", "😀", "");
@@ -33,7 +34,8 @@ final class MaelstromMessageTest {
         SplittableRandom random = new SplittableRandom(1);
         for (int i = 0; i < 2_000; i++) {
             ObjectNode body = MaelstromMessage.body(word(random)).set("x", json(random, 4));
-            body.put("long", "é".repeat(i % 100 == 0 ? 40_000 : 0)); // Jackson reads long texts in pieces.
+            // Include some long strings, because Jackson reads those in chunks.
+            body.put("long", "é".repeat(i % 100 == 0 ? 40_000 : 0));
             MaelstromMessage packet = MaelstromMessage.of(word(random), word(random), body);
             MaelstromMessage read = MaelstromMessage.parse(new String(packet.line(i), UTF_8).strip(), "n1");
             assertThat(read).isEqualTo(packet);

@@ -7,7 +7,7 @@ import java.util.HashMap;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** Each rule has a break that is named, and beside it what looks alike and is correct. */
+/** Tests that each Raft safety check reports a violation, and accepts similar-looking behavior that is correct. */
 final class RaftRulesTest {
     private final RaftRules rules = new RaftRules();
     private final Map<String, ReportedRaftState> beliefs = new HashMap<>();

@@ -14,7 +14,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The way of a request from kvctl's client to a program, and of its reply. */
+/**
+ * Tests how requests from the kvctl client are deduplicated and translated for an external program, and how its replies
+ * are handled.
+ */
 final class RequestsTest {
     private static final Request.Tag TAG = new Request.Tag(1, 2, 3, 1);
     private static final Request PUT = new Request.Put(TAG, bytes("k"), bytes("v"));

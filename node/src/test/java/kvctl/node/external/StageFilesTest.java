@@ -12,7 +12,9 @@ import kvctl.node.external.ProgramDiagnostic.Kind;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The files of a stage stay small, and keep what people look for. */
+/**
+ * Tests that the program host's message log and diagnostics file stay bounded but retain the entries that users need.
+ */
 final class StageFilesTest {
     @TempDir
     Path folder;

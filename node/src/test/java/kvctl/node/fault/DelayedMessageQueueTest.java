@@ -10,7 +10,7 @@ import java.util.stream.IntStream;
 import kvctl.protocol.Fault;
 import org.junit.jupiter.api.Test;
 
-/** What rules do to what is under way, on a clock that the test turns. */
+/** Tests how fault rules affect in-flight messages, using a clock that the test controls. */
 class DelayedMessageQueueTest {
     private static final int THINGS = 10_000;
 

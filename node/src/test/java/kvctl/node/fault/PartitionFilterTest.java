@@ -10,8 +10,9 @@ import io.netty.channel.socket.nio.NioSocketChannel;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
+/** Tests how {@link PartitionFilter} resets connections. */
 class PartitionFilterTest {
-    /** Both ends of a link reset it, and the other one may have been quicker. */
+    /** Both nodes reset the connection when a link is cut, so the remote node may have closed it first. */
     @Test
     void aConnectionThatIsClosedAlreadyCanBeReset() throws Exception {
         EventLoopGroup threads = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());

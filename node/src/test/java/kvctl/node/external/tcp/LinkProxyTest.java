@@ -38,7 +38,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Node 1 connects to node 2 through a proxy, with real sockets and the faults of both. */
+/** Tests a proxied connection from node 1 to node 2, using real sockets and the fault registries of both nodes. */
 @Timeout(60)
 final class LinkProxyTest {
     private static final int SILENCE_MS = 100;
@@ -100,7 +100,7 @@ final class LinkProxyTest {
     void aCutIsSilenceInOneDirectionAndAStreamWithAGapIsResetWhenHealed() throws IOException {
         Connection used = connect();
         Connection idle = connect();
-        inject(new Fault.Cut(1, 2), 2); // One end is enough.
+        inject(new Fault.Cut(1, 2), 2); // Injecting the fault on one of the two nodes is enough.
         write(used.one, "lost");
         assertSilent(used.two);
         write(used.two, "back");
@@ -205,7 +205,8 @@ final class LinkProxyTest {
 
     private void lead(InetSocketAddress target) {
         loop.submit(() -> proxy.lead(target)).syncUninterruptibly();
-        loop.submit(() -> {}).syncUninterruptibly(); // Netty binds in a task of its own.
+        // Wait for one more task, because Netty binds the port in a separate event loop task.
+        loop.submit(() -> {}).syncUninterruptibly();
     }
 
     private static Request.InjectFault fault(Fault rule) {
