@@ -14,8 +14,8 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
 /**
- * The way from the client inside a node to that node: requests go into the inbox as they are, and the answers of a turn
- * come back to the event loop together.
+ * The in-process link from a node's embedded client to that same node. Requests go into the inbox without being
+ * serialized, and the responses of each main loop iteration are handed back to the event loop in one batch.
  */
 final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink {
     private final EmbeddedTransport transport;
@@ -24,10 +24,10 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
     private final long maxAnswerBytes;
     private final AtomicLong undeliveredBytes = new AtomicLong();
 
-    /** Event loop only. */
+    /** Accessed only on the event loop. */
     private boolean closed;
 
-    /** Loop's thread only. */
+    /** The responses of the current iteration. Accessed only by the main loop. */
     private List<Answer> answers = new ArrayList<>();
 
     private record Answer(long correlationId, Response response, int bytes) {}
@@ -76,7 +76,7 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
         server.collected(bytes);
     }
 
-    /** Keys and values in it. */
+    /** Returns the total size of the keys and values in a response. */
     static int payloadBytes(Response response) {
         if (response instanceof Response.Relaxed relaxed) {
             return payloadBytes(relaxed.answer());
@@ -104,7 +104,7 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
         server.queuedAnswers().addAndGet(bytes);
         transport.execute(() -> {
             for (Answer answer : collected) {
-                server.queuedAnswers().addAndGet(-answer.bytes()); // The listener counts what it keeps.
+                server.queuedAnswers().addAndGet(-answer.bytes()); // The listener accounts for whatever it retains.
                 undeliveredBytes.addAndGet(-answer.bytes());
                 if (!closed) {
                     listener.answered(answer.correlationId(), answer.response());

@@ -10,26 +10,33 @@ import kvctl.node.loop.RealClock;
 import kvctl.protocol.BytesWriter;
 
 /**
- * Bytes that were written to a connection and not taken by the system yet. Counted by us before they are handed to the
- * event loop, because the channel's own count lags behind writes of other threads (HAZARDS A2). Written by one thread,
- * asked by any.
+ * Writes to a connection and tracks the bytes that the operating system has not accepted yet. Bytes are counted before
+ * they are handed to the event loop, because Netty's own count lags behind writes from other threads (HAZARDS A2). Only
+ * one thread may write, but any thread may read the counters.
  */
 final class OutQueue {
     private static final int KEPT_BUFFER_BYTES = 256 << 10;
 
-    /** Small enough to be pooled, and to see that a slow reader does read. */
+    /**
+     * The size of the buffers into which a write is split: small enough to be pooled, and to detect that a slow reader
+     * is making progress.
+     */
     private static final int PIECE_BYTES = 256 << 10;
 
     private final AtomicLong bytes = new AtomicLong();
     private final AtomicLong all;
     private volatile long movedMs;
 
-    /** @param all counts the bytes of many queues */
+    /**
+     * Creates an empty queue.
+     *
+     * @param totalBytes a counter of pending bytes that is shared by several queues
+     */
     OutQueue(AtomicLong all) {
         this.all = all;
     }
 
-    /** Writes and flushes what {@code frames} holds; it may be used again at once. */
+    /** Writes and flushes a copy of {@code frames}. The caller may reuse the writer immediately. */
     void write(Channel to, BytesWriter frames) {
         int size = frames.size();
         all.addAndGet(size);
@@ -42,7 +49,8 @@ final class OutQueue {
                 int length = Math.min(PIECE_BYTES, size - at);
                 pieces.add(to.alloc().directBuffer(length).writeBytes(frames.array(), at, length));
             }
-            // In one task: what the event loop answers by itself must not come between two pieces.
+            // Write all chunks in one task, so that a response sent by the event loop itself cannot land between two
+            // chunks.
             to.eventLoop().execute(() -> {
                 pieces.forEach(piece -> write(to, piece));
                 to.flush();
@@ -61,7 +69,10 @@ final class OutQueue {
         });
     }
 
-    /** No memory for buffers, or the end: the connection ends, the node does not (HAZARDS A1). Its other side asks again. */
+    /**
+     * Closes the connection when buffers cannot be allocated or the event loop has shut down. Only the connection
+     * fails, not the node (HAZARDS A1), and the remote side retries.
+     */
     private void giveUp(Channel to, List<ByteBuf> pieces, int size) {
         pieces.forEach(ByteBuf::release);
         bytes.addAndGet(-size);
@@ -73,12 +84,12 @@ final class OutQueue {
         return bytes.get();
     }
 
-    /** How long nothing has moved although something waits; 0 if nothing waits. */
+    /** Returns for how long bytes have been pending without any progress, or 0 if none are pending. */
     long stuckMs(long nowMs) {
         return bytes.get() == 0 ? 0 : Math.max(0, nowMs - movedMs);
     }
 
-    /** The writer without its bytes, or a smaller one if a burst has made it large. */
+    /** Empties a writer for reuse, or returns a smaller one if a burst has made its buffer large. */
     static BytesWriter emptied(BytesWriter writer) {
         writer.truncate(0);
         return writer.array().length > KEPT_BUFFER_BYTES ? new BytesWriter(KEPT_BUFFER_BYTES / 4) : writer;

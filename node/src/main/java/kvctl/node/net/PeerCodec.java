@@ -24,13 +24,13 @@ import kvctl.raft.Message.RequestVoteReply;
 import kvctl.raft.Message.TimeoutNow;
 
 /**
- * Raft messages as bytes. A peer frame holds, behind its kind byte, any number of {@code varint groupId | u8 kind |
- * fields in the record's order}. Numbers are varints, never negative.
- * Entries follow prevLogIndex without a gap, so their indexes are not sent.
+ * Encodes and decodes the Raft and control messages that nodes exchange. After its kind byte, a peer frame contains any
+ * number of messages of the form {@code varint groupId | u8 kind | fields in the record's order}. Numbers are
+ * non-negative varints. Log entries follow prevLogIndex without gaps, so their indexes are not sent.
  *
- * <p>Reading is strict: whatever this class would not have written is refused as a whole with
- * {@link ProtocolException}, and the connection is closed (HAZARDS A6). Nothing is allocated for a length that
- * the frame does not hold. Stateless; safe for use by many threads.
+ * <p>Decoding is strict: a frame that this class could not have written is rejected as a whole with a
+ * {@link ProtocolException}, and the connection is closed (HAZARDS A6). No memory is allocated for a length that
+ * exceeds the frame. This class is stateless and thread-safe.
  */
 public final class PeerCodec {
     private static final int PRE_VOTE = 1;
@@ -48,7 +48,7 @@ public final class PeerCodec {
 
     private PeerCodec() {}
 
-    /** Puts a message of a group's replica behind what is there. */
+    /** Appends a Raft message for the given group to {@code out}. */
     public static void write(BytesWriter out, int groupId, Message message) {
         number(out, groupId);
         if (message instanceof AppendEntries m) {
@@ -96,14 +96,17 @@ public final class PeerCodec {
         }
     }
 
-    /** Notes are of no group; a zero stands in its place. */
+    /**
+     * Appends a control message to {@code out}. Control messages belong to no group, so the group id is written as
+     * zero.
+     */
     public static void write(BytesWriter out, ControlMessage note) {
         number(out, 0);
         out.u8(NOTE);
         ControlMessageCodec.write(out, note);
     }
 
-    /** Reads all messages and notes of a frame's body; {@code from} is written into each. */
+    /** Decodes all Raft and control messages in the body of a frame, and records {@code from} as the sender of each. */
     public static List<InboundMessage> readAll(BytesReader in, int from) throws ProtocolException {
         List<InboundMessage> mails = new ArrayList<>();
         while (in.remaining() > 0) {

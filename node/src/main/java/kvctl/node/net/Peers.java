@@ -48,16 +48,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The links to all other nodes: one connection each, dialled from here and used in this direction only. {@link #send}
- * and {@link #flush} are for the loop's thread; they never block and drop what does not fit (HAZARDS A1, A2).
+ * Manages the outbound connections to all other nodes. This node opens one connection to each peer and uses it only for
+ * sending. {@link #send} and {@link #flush} must be called by the main loop; they never block, and drop messages that
+ * do not fit in the send queue (HAZARDS A1, A2).
  */
 public final class Peers implements Core.Links {
     private static final Logger LOG = LoggerFactory.getLogger(Peers.class);
 
-    /** The same for all peers together: with many of them the process has no more memory than with two. */
+    /**
+     * The limit on queued bytes across all peers beyond which large messages are dropped. It is fixed, because the
+     * process has no more memory with many peers than with two.
+     */
     private static final long ALL_LOG_QUEUE_BYTES = 2 * LOG_QUEUE_BYTES;
 
-    /** Bytes that may wait before everything is dropped: votes, answers and heartbeats have this much more room (A3). */
+    /**
+     * The limit on queued bytes for one peer beyond which all messages are dropped. The margin above the limit for log
+     * entries is reserved for votes, replies and heartbeats (HAZARDS A3).
+     */
     private static final long QUEUE_BYTES = LOG_QUEUE_BYTES + (2 << 20);
 
     private static final int FRAME_SOFT_BYTES = 2 << 20;
@@ -76,7 +83,7 @@ public final class Peers implements Core.Links {
     private final ArrayBlockingQueue<Probe> probes = new ArrayBlockingQueue<>(Limits.PROBES_MAX);
     private final AtomicLong allQueued = new AtomicLong();
     private final EventLoopGroup threads;
-    /** By node id; null where there is none. */
+    /** The links indexed by node id. An element is null if there is no peer with that id. */
     private volatile Link[] links = new Link[0];
 
     private volatile boolean started;
@@ -86,9 +93,11 @@ public final class Peers implements Core.Links {
     private record Probe(int to, long number) {}
 
     /**
-     * @param helper resolves host names, which may block
-     * @param faults that the links obey
-     * @param wake makes the loop's thread call {@link #flush} soon
+     * Creates a link to every other node of the topology. Nothing is connected until {@link #start} is called.
+     *
+     * @param blockingExecutor resolves host names, which may block
+     * @param faults the injected faults that apply to the links
+     * @param wakeMainLoop makes the main loop call {@link #flush} soon
      */
     public Peers(NodeIdentity self, EventLoopGroup threads, Executor helper, Faults faults, Runnable wake) {
         this.self = self;
@@ -114,7 +123,7 @@ public final class Peers implements Core.Links {
         link(nodes.stream().map(self::node).toList());
     }
 
-    /** Has a link to each of them, and to nobody else. */
+    /** Ensures that there is a link to each of the given nodes, and closes the links to all others. */
     private void link(List<Topology.Node> nodes) {
         Link[] old = links;
         int highest = nodes.stream().mapToInt(Topology.Node::id).max().orElse(0);
@@ -135,13 +144,13 @@ public final class Peers implements Core.Links {
         }
     }
 
-    /** Null if there is no other node with that id. */
+    /** Returns the link to a peer, or null if there is no other node with that id. */
     private Link link(int nodeId) {
         Link[] all = links;
         return nodeId < all.length ? all[nodeId] : null;
     }
 
-    /** What is for a node that is gone is lost. */
+    /** Buffers a Raft message for a peer. A message for a node that has been removed is dropped. */
     @Override
     public void send(int groupId, int to, Message message) {
         Link link = link(to);
@@ -158,7 +167,7 @@ public final class Peers implements Core.Links {
         }
     }
 
-    /** Writes what was sent since the last time: at most one write per peer. */
+    /** Writes the messages that were buffered since the last flush, in one batch per peer. */
     public void flush() {
         if (faults.enabled()) {
             for (Probe next = probes.poll(); next != null; next = probes.poll()) {
@@ -168,19 +177,25 @@ public final class Peers implements Core.Links {
         each(Link::flush);
     }
 
-    /** For the event loop: the faults in force have changed. */
+    /** Updates all links after the active faults have changed. It must be called on the event loop. */
     public void obey() {
         each(Link::obey);
         wake.run();
     }
 
-    /** Sends a probe, as a note among others; for any thread. One too many is lost. */
+    /**
+     * Queues a probe, which is sent like any other control message, or drops it if the probe queue is full. Any thread
+     * may call this.
+     */
     public void probe(int to, long number) {
         probes.offer(new Probe(to, number));
         wake.run();
     }
 
-    /** The peer has just connected to us, so it is worth dialling now. */
+    /**
+     * Connects to a peer without waiting for the backoff. It is called when that peer has just connected to this node
+     * and is therefore likely to be up.
+     */
     public void dialSoon(int nodeId) {
         Link link = link(nodeId);
         if (link != null) {
@@ -188,12 +203,12 @@ public final class Peers implements Core.Links {
         }
     }
 
-    /** The peer has said something on the connection that it dialled; for any thread. */
+    /** Records that a message has arrived on the peer's own connection to this node. Any thread may call this. */
     public void heard(int nodeId) {
         links[nodeId].heard = true;
     }
 
-    /** Bytes that were given to the link and not to the system yet. */
+    /** Returns the bytes that were written to a peer's link but not yet accepted by the operating system. */
     long queuedBytes(int nodeId) {
         return links[nodeId].out.bytes();
     }
@@ -203,7 +218,7 @@ public final class Peers implements Core.Links {
         return Stream.of(links).anyMatch(link -> link != null && link.refused);
     }
 
-    /** How each link is now; for any thread. */
+    /** Returns the current state of each link. Any thread may call this. */
     public List<Vitals.Link> states() {
         return Stream.of(links).filter(link -> link != null).map(Link::state).toList();
     }
@@ -253,7 +268,10 @@ public final class Peers implements Core.Links {
         }
     }
 
-    /** One peer. Encoding belongs to the loop's thread, dialling to the event loop; between them {@code channel}. */
+    /**
+     * The outbound link to one peer. The main loop encodes messages and the event loop manages the connection; the
+     * volatile {@code channel} field is the handoff between them.
+     */
     private final class Link {
         private final Topology.Node peer;
         private final EventLoop eventLoop;
@@ -261,16 +279,22 @@ public final class Peers implements Core.Links {
         private volatile Channel channel;
         private volatile String refusal = "";
 
-        /** The peer has known this node by another disk. */
+        /** True if the peer knows, or knew, this node by a different incarnation (data directory). */
         private volatile boolean refused;
 
-        /** The peer has let this node in with its first disk, and was the one that it is known as. */
+        /**
+         * True once the peer has accepted this node's original incarnation and has itself presented the expected
+         * identity.
+         */
         private volatile boolean met;
 
-        /** The peer has said something since the last look. */
+        /** True if a message has arrived from the peer since the last responsiveness check. */
         private volatile boolean heard;
 
-        /** Since when it has owed an answer; {@link #NEVER_MS}: it owes none. */
+        /**
+         * The time of the oldest request that the peer has not replied to, or {@link #NEVER_MS} if no reply is
+         * outstanding.
+         */
         private long askedMs = NEVER_MS;
 
         private final OutQueue out = new OutQueue(allQueued);
@@ -289,7 +313,7 @@ public final class Peers implements Core.Links {
         private boolean reported;
         private boolean ended;
 
-        /** Of the protocol that the peer speaks; 0: not known yet. */
+        /** The protocol version used with the peer, or 0 if it is not known yet. */
         private volatile int version;
 
         Link(Topology.Node peer, EventLoop eventLoop) {
@@ -317,7 +341,10 @@ public final class Peers implements Core.Links {
             }
         }
 
-        /** Notes travel behind the log: a piece of a shard must not hold up votes and heartbeats (HAZARDS A3). */
+        /**
+         * Buffers a control message in the log lane, so that a chunk of a migrating shard cannot delay votes and
+         * heartbeats (HAZARDS A3).
+         */
         void add(ControlMessage note) {
             LinkRules rules = faults.messagesTo(peer.id());
             if (rules != null || !held.isEmpty()) {
@@ -329,7 +356,10 @@ public final class Peers implements Core.Links {
             }
         }
 
-        /** Faults are rolled for what would have been sent; what they leave goes with the next flush, or later. */
+        /**
+         * Applies the injected faults to a message that would otherwise have been sent. Unless they drop it, the
+         * message is sent with the next flush or a later one.
+         */
         private void hold(LinkRules rules, DelayedMessage parcel) {
             if (rules == null) {
                 held.release(null, 0, this::put);
@@ -416,8 +446,9 @@ public final class Peers implements Core.Links {
         }
 
         /**
-         * The way there may have been cut without a word. Once it is whole again TCP would wait for up to as long as it was cut
-         * before it tries once more, so a new connection is tried instead.
+         * Returns whether a reply from the peer is long overdue, and restarts the measurement where appropriate. The
+         * network path may have failed silently. After it recovers, TCP's retransmission backoff could last as long as
+         * the outage did, so the caller opens a new connection instead.
          */
         private boolean isSilent(long nowMs) {
             boolean isExpected = faults.cutFrom(peer.id()) || faults.messagesTo(peer.id()) != null;
@@ -487,7 +518,7 @@ public final class Peers implements Core.Links {
             LOG.info("{}: connected", peer.name());
         }
 
-        /** The connection is gone or was never there: try again later. */
+        /** Handles a lost connection or a failed connection attempt by scheduling a reconnect. */
         private void lost(String why, int delayMs, boolean isRefusal) {
             refusal = isRefusal ? why : "";
             channel = null;
@@ -505,20 +536,23 @@ public final class Peers implements Core.Links {
             eventLoop.schedule(this::dial, jitteredMs, TimeUnit.MILLISECONDS);
         }
 
-        /** A cut link has been closed by its gate; one that was healed is dialled at once. */
+        /**
+         * Updates this link after the active faults have changed. A link that was cut has already been closed by its
+         * {@link PartitionFilter}; a link that was healed reconnects immediately.
+         */
         void obey() {
             if (faults.cutTo(peer.id())) {
                 channel = null;
                 return;
             }
             if (faults.cutFrom(peer.id()) && dialled != null && channel == null) {
-                dialled.close(); // It waits for an answer that will not come.
+                dialled.close(); // The connection is waiting for a hello reply that cannot arrive.
             }
             backoffMs = BACKOFF_MIN_MS;
             dial();
         }
 
-        /** There is no such node any more. */
+        /** Closes the link permanently because the peer has been removed from the cluster. */
         private void end() {
             ended = true;
             hangUp();
@@ -531,7 +565,10 @@ public final class Peers implements Core.Links {
         }
     }
 
-    /** The talk on a dialled connection: our hello, the answer to it, then nothing but our messages. */
+    /**
+     * Performs the handshake on an outbound peer connection: it sends this node's hello and validates the reply. After
+     * that, the connection carries only this node's messages.
+     */
     private final class Conversation extends SimpleChannelInboundHandler<Frame> {
         private final Link link;
         private String lastWords = "connection closed";
@@ -553,8 +590,9 @@ public final class Peers implements Core.Links {
             Hello hello = self.hello(link.peer);
             ctx.writeAndFlush(outside ? hello.fromLate() : hello);
             if (faults.cutFrom(link.peer.id())) {
-                // One direction is cut: no answer can come, and the other direction is to work. Who is there is not
-                // proven then; nothing is taken from it but over the connection that it dials.
+                // Only the inbound direction is cut: no hello reply can arrive, but the outbound direction must keep
+                // working. The peer's identity is then unverified, but messages from it are accepted only on the
+                // connection that it opens itself.
                 ctx.pipeline().get(FrameDecoder.class).helloDone();
                 link.up(ctx.channel());
             }
@@ -571,7 +609,7 @@ public final class Peers implements Core.Links {
                     link.refused = ((HelloReply.Accepted) reply).map() != null;
                     if (!link.met && !link.refused) {
                         link.met = true;
-                        wake.run(); // The cluster may have waited for this one to begin.
+                        wake.run(); // Cluster bootstrap may have been waiting for this peer.
                     }
                     return;
                 }

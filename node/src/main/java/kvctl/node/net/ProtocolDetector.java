@@ -11,13 +11,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 
 /**
- * Tells the protocols of the port apart by the first byte: 0 or 1 begins a frame, an asterisk RESP. A letter begins HTTP
- * or a command that somebody types to a Redis server; only HTTP goes on with a method and a path. Installs the handlers of
- * that protocol, passes the bytes on and leaves. Who begins a line has to end it in time; who is silent may be a person, and
- * there are only so many of them ({@link UnauthenticatedConnections}).
+ * Detects the protocol of a new connection from its first bytes, installs that protocol's handlers, passes the bytes on
+ * and removes itself from the pipeline. A first byte of 0 or 1 starts a native frame, and an asterisk starts RESP. A
+ * letter starts either HTTP or an inline Redis command; only HTTP continues with a method and a path.
+ *
+ * <p>A client that starts a line must finish it within the timeout. A client that sends nothing may be a person at a
+ * terminal and has no timeout, but the number of such connections is limited by {@link UnauthenticatedConnections}.
  */
 final class ProtocolDetector extends ByteToMessageDecoder {
-    /** Enough to see whether a path comes behind the longest method. */
+    /** The number of bytes needed to see whether a path follows the longest HTTP method. */
     private static final int TELLING_BYTES = 24;
 
     private static final Pattern HTTP = Pattern.compile("[A-Z]{3,10} (/|\\*|https?://).*", Pattern.DOTALL);
@@ -38,7 +40,10 @@ final class ProtocolDetector extends ByteToMessageDecoder {
         }
     }
 
-    /** Of TLS, which has told already, or of a connection that broke: there is no one left to answer. */
+    /**
+     * Closes the connection without a response. The exception is either a TLS failure, which has already been reported,
+     * or a broken connection.
+     */
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
         ctx.close();
@@ -48,7 +53,7 @@ final class ProtocolDetector extends ByteToMessageDecoder {
     protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out) {
         byte first = in.getByte(in.readerIndex());
         if (first == '\r' || first == '\n') {
-            in.skipBytes(1); // An empty line before the first one means nothing, in HTTP and in RESP.
+            in.skipBytes(1); // Both HTTP and RESP ignore empty lines before the first request.
             return;
         }
         if (first == 0 || first == 1) {
@@ -78,6 +83,7 @@ final class ProtocolDetector extends ByteToMessageDecoder {
         int end = in.indexOf(in.readerIndex(), in.writerIndex(), (byte) '\n');
         int length = end < 0 ? Math.min(TELLING_BYTES, in.readableBytes()) : end - in.readerIndex();
         String line = in.toString(in.readerIndex(), length, ISO_8859_1);
-        return HTTP.matcher(line).matches() && (end < 0 || line.contains(" HTTP/")); // Else it is KEYS *, or SET /a 1.
+        // A complete line without an HTTP version is an inline command such as KEYS * or SET /a 1.
+        return HTTP.matcher(line).matches() && (end < 0 || line.contains(" HTTP/"));
     }
 }

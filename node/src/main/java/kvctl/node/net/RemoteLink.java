@@ -26,7 +26,7 @@ import kvctl.protocol.HelloReply;
 import kvctl.protocol.Response;
 import kvctl.protocol.Tls;
 
-/** A connection of the client inside a node to another node. Event loop only. */
+/** A connection from a node's embedded client to another node. It is confined to the event loop. */
 final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Transport.Link {
     private static final WriteBufferWaterMark MARKS = new WriteBufferWaterMark(4 << 20, 8 << 20);
     private static final int TIMEOUT_MS = 2000;
@@ -48,11 +48,11 @@ final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Tra
     }
 
     /**
-     * Begins to connect.
+     * Starts connecting to a node and returns this link.
      *
-     * @param address {@code host:port}
-     * @param tls null: not encrypted
-     * @param helper resolves host names, which may block
+     * @param address the node's {@code host:port}
+     * @param tls the TLS configuration, or null for an unencrypted connection
+     * @param blockingExecutor resolves host names, which may block
      */
     RemoteLink to(String address, Tls tls, EventLoop eventLoop, Executor helper) {
         helper.execute(() -> {
@@ -124,7 +124,8 @@ final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Tra
             return false;
         }
         if (before == 0) {
-            channel.eventLoop().execute(this::flush); // Behind all that are sent now: one write for them.
+            // The flush runs after the current task, so that all requests sent until then share one write.
+            channel.eventLoop().execute(this::flush);
         }
         return true;
     }
@@ -163,7 +164,10 @@ final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Tra
         }
     }
 
-    /** The same, or the refusal that this node gives when its answers are not read (HAZARDS A1). */
+    /**
+     * Returns the response, or a BUSY rejection instead if it carries data while this node's response memory budget is
+     * exceeded (HAZARDS A1).
+     */
     private Response kept(Response response) {
         return LoopbackLink.payloadBytes(response) > 0 && transport.answersFull() ? PendingRequest.DOOR_FULL : response;
     }

@@ -48,24 +48,33 @@ import kvctl.protocol.ShardMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The node's port and the connections that were accepted on it. */
+/** The node's Netty server. It owns the listening port, which all protocols share, and the inbound connections. */
 public final class Server {
     private static final Logger LOG = LoggerFactory.getLogger(Server.class);
 
-    /** A client that does not read its answers has so many times as long as one that does not end its frame. */
+    /**
+     * The timeout for a client that does not read its responses, as a multiple of the timeout for an incomplete frame.
+     */
     private static final int READING_FACTOR = 6;
 
-    /** An HTTP connection without a request for so many times as long is closed; a large request comes whole in it. */
+    /**
+     * The idle timeout of an HTTP connection, as a multiple of the timeout for an incomplete frame. A large request
+     * must also arrive completely within this time.
+     */
     private static final int SILENCE_FACTOR = 12;
 
-    /** While the memory for answers is full, a client that does not read is closed after {@code patienceMs} divided by this. */
+    /**
+     * While the response memory budget is exceeded, a client that does not read is disconnected after
+     * {@code frameTimeoutMs} divided by this.
+     */
     private static final int STALL_DIVISOR = 5;
 
     private static final int NOTE_BYTES = 32;
 
     /**
-     * Of all connections. Pooled on purpose: Netty's default, the adaptive one, was reported to grow. Small chunks and few
-     * arenas, because a node has two threads that allocate.
+     * The buffer allocator for all connections. It is deliberately the pooled allocator, because Netty's default, the
+     * adaptive allocator, has been reported to keep growing. It uses small chunks and few arenas, because only two
+     * threads of a node allocate buffers.
      */
     public static final ByteBufAllocator ALLOCATOR = new PooledByteBufAllocator(true, 1, 2, 8192, 7, 64, 32, false);
 
@@ -88,7 +97,7 @@ public final class Server {
     private final AtomicLong queuedAnswers = new AtomicLong();
     private final List<Runnable> withAnswers = new ArrayList<>();
     private final Metrics metrics = new Metrics();
-    private long collectedBytes; // loop's thread only
+    private long collectedBytes; // Accessed only by the main loop.
     private volatile boolean stopping;
     private Faults faults = Faults.off();
     private IntConsumer peerSpoke = nodeId -> {};
@@ -101,9 +110,11 @@ public final class Server {
     private ScheduledFuture<?> stallCheck;
 
     /**
-     * @param map latest shard map, for clients that say hello
-     * @param peerArrived is told the id of each peer that connects
-     * @param patienceMs how long a connection may take for its hello, or stand inside a frame
+     * Creates a server that is not yet listening.
+     *
+     * @param shardMap supplies the latest shard map, which is sent to clients in the hello reply
+     * @param peerConnectedListener receives the id of each peer that connects
+     * @param frameTimeoutMs how long a connection may take to send its hello, or may stall in the middle of a frame
      */
     public Server(
             NodeIdentity self,
@@ -118,34 +129,46 @@ public final class Server {
         this.peerArrived = peerArrived;
         this.patienceMs = patienceMs;
         this.fatal = fatal;
-        // Its thread starts with the first handshake (HAZARDS A3).
+        // The executor's thread is not started until the first TLS handshake (HAZARDS A3).
         this.handshakes = Executors.newSingleThreadExecutor(new DefaultThreadFactory(name() + "-tls", true));
     }
 
-    /** Before {@link #bind}: the faults that connections obey; without it there are none. */
+    /**
+     * Sets the injected faults that apply to inbound connections; by default there are none. It must be called before
+     * {@link #bind}.
+     */
     public Server obeying(Faults newFaults) {
         faults = newFaults;
         return this;
     }
 
-    /** Before {@link #bind}: is told the id of a peer whenever that one says something. */
+    /**
+     * Sets a listener that receives a peer's id whenever a message arrives from that peer. It must be called before
+     * {@link #bind}.
+     */
     public Server telling(IntConsumer whoSpoke) {
         peerSpoke = whoSpoke;
         return this;
     }
 
-    /** The machine answers the requests about it, if it is set before {@link #bind}; otherwise they go to the inbox. */
+    /**
+     * Sets the {@link HostMetrics} that handles requests about the host. It must be called before {@link #bind};
+     * otherwise these requests go to the inbox.
+     */
     public Server on(HostMetrics newMachine) {
         machine = newMachine;
         return this;
     }
 
-    /** Null: there is none. */
+    /** Returns the host metrics, or null if none were set. */
     HostMetrics machine() {
         return machine;
     }
 
-    /** Before {@link #bind}: the way in for other protocols, and for each of them the method that adds its handlers. Without it the port speaks no others. */
+    /**
+     * Enables HTTP and RESP with the given gateway and a pipeline initializer for each protocol. It must be called
+     * before {@link #bind}; otherwise the port serves only the native protocol.
+     */
     public void leadingTo(Gateway newDoorway, Consumer<ChannelPipeline> http, Consumer<ChannelPipeline> resp) {
         doorway = newDoorway;
         httpDoor = http;
@@ -153,10 +176,10 @@ public final class Server {
     }
 
     /**
-     * Opens the port.
+     * Binds the listening port and starts the periodic checks for stalled connections.
      *
-     * @param node this one, where it is to listen
-     * @throws IOException if the port can't be had; the message is one line for a user
+     * @param node the local node, with the host and port to listen on
+     * @throws IOException if the port cannot be bound; the message is a single line meant for users
      */
     public void bind(EventLoopGroup threads, Topology.Node node) throws IOException {
         ChannelFuture bound = new ServerBootstrap()
@@ -204,7 +227,10 @@ public final class Server {
                 () -> disconnectStalledClient(maxStallMs), maxStallMs, maxStallMs / 10 + 1, TimeUnit.MILLISECONDS);
     }
 
-    /** Closes the connection that has been stalled longest if unread answers make the node refuse reads (HAZARDS A2). */
+    /**
+     * Closes the connection that has been stalled longest if unread responses are making the node reject reads (HAZARDS
+     * A2).
+     */
     private void disconnectStalledClient(long maxStallMs) {
         if (!answersWait()) {
             return;
@@ -224,17 +250,17 @@ public final class Server {
         }
     }
 
-    /** The connection speaks kvctl's own protocol: adds its handlers at the end. */
+    /** Appends the handlers for kvctl's native protocol to a connection's pipeline. */
     void speakFrames(ChannelPipeline pipeline) {
         pipeline.addLast(new FrameDecoder(patienceMs), new FrameEncoder(), new InboundConnection(this));
     }
 
-    /** The same for HTTP. */
+    /** Appends the HTTP handlers to a connection's pipeline. */
     void speakHttp(ChannelPipeline pipeline) {
         open(httpDoor, pipeline);
     }
 
-    /** The same for RESP, the protocol of Redis. */
+    /** Appends the handlers for RESP, the Redis protocol, to a connection's pipeline. */
     void speakResp(ChannelPipeline pipeline) {
         open(respDoor, pipeline);
     }
@@ -264,12 +290,12 @@ public final class Server {
         return metrics;
     }
 
-    /** Connections that speak kvctl's own protocol. */
+    /** Returns the number of inbound connections that use kvctl's native protocol. */
     int connections() {
         return connections.size();
     }
 
-    /** The roles that tokens open. */
+    /** Returns the access policy that maps tokens to roles. */
     Access access() {
         return self.access();
     }
@@ -278,7 +304,7 @@ public final class Server {
         return faults;
     }
 
-    /** Answers requests about faults. */
+    /** Returns a handler for fault injection requests. */
     FaultRequestHandler faultDoor() {
         return new FaultRequestHandler(name(), faults);
     }
@@ -288,16 +314,17 @@ public final class Server {
     }
 
     /**
-     * Null if the sender of the hello may come in.
+     * Validates a hello and returns the rejection to send, or null if the connection is accepted.
      *
-     * @param ofNode its certificate is that of a node, or there are none
+     * @param hasNodeCertificate whether the sender presented a node certificate, or TLS is disabled
      */
     HelloReply.Refused refusal(Hello hello, boolean ofNode) {
         HelloReply.Refused refusal = self.refusal(hello, ofNode);
         if (refusal == null && stopping) {
             refusal = new HelloReply.Refused(HelloReply.Code.STOPPING, name() + " is stopping.");
         }
-        boolean client = hello.role() == Hello.Role.CLIENT; // peers are as many as the topology has (HAZARDS A3)
+        // The connection limit does not apply to peers, whose number is bounded by the topology (HAZARDS A3).
+        boolean client = hello.role() == Hello.Role.CLIENT;
         if (refusal == null && client && connections.size() > MAX_CONNECTIONS) {
             refusal = new HelloReply.Refused(HelloReply.Code.BUSY, name() + " has too many connections.");
         }
@@ -318,12 +345,12 @@ public final class Server {
         }
     }
 
-    /** Connections that have not identified themselves yet. */
+    /** Returns the connections that have not authenticated yet. */
     public UnauthenticatedConnections strangers() {
         return strangers;
     }
 
-    /** Bytes of clients' frames whose rest has not come yet, of all connections. */
+    /** Returns the counter of bytes in partially received client frames, across all connections. */
     AtomicLong unfinished() {
         return unfinished;
     }
@@ -332,7 +359,10 @@ public final class Server {
         return self.welcome(hello, map.get());
     }
 
-    /** A peer has one connection to us: a new one replaces the old, which may be half dead. */
+    /**
+     * Registers a peer's inbound connection. Each peer has only one, so a new connection replaces the old one, which
+     * may be half-open.
+     */
     void peerArrived(int nodeId, InboundConnection connection) {
         InboundConnection old = peers.put(nodeId, connection);
         if (old != null) {
@@ -354,7 +384,8 @@ public final class Server {
 
     void brokeOff(Hello hello, Throwable cause) {
         if (cause instanceof LinkageError) {
-            fatal.accept(cause); // The jar was changed under the process: nothing it does from here on can be trusted.
+            // The jar was replaced while the process was running, so nothing it does from now on can be trusted.
+            fatal.accept(cause);
             return;
         }
         boolean broken = cause instanceof IOException || cause.getCause() instanceof SSLException;
@@ -366,32 +397,44 @@ public final class Server {
         }
     }
 
-    /** Bytes of answers that wait to be read, of all connections. */
+    /** Returns the counter of response bytes that clients have not read yet, across all connections. */
     public AtomicLong queuedAnswers() {
         return queuedAnswers;
     }
 
-    /** So many answers wait to be read that there is no room for another large one; for any thread. */
+    /**
+     * Returns whether unread responses exceed the memory budget, so that no further large response may be produced. Any
+     * thread may call this.
+     */
     boolean answersWait() {
         return queuedAnswers.get() > ALL_ANSWER_BYTES;
     }
 
-    /** The same for the loop's thread, which knows what this turn adds. */
+    /**
+     * Returns whether unread responses, together with those buffered in the current iteration, exceed the memory
+     * budget. Only the main loop may call this.
+     */
     boolean answersFull() {
         return queuedAnswers.get() + collectedBytes > ALL_ANSWER_BYTES;
     }
 
-    /** For the loop's thread: {@code flush} is to be run at the end of this turn. */
+    /** Registers {@code flush} to run at the end of the current iteration. Only the main loop may call this. */
     void hasAnswers(Runnable flush) {
         withAnswers.add(flush);
     }
 
-    /** For the loop's thread: an answer was added to what is flushed at the end of this turn. */
+    /**
+     * Accounts for a response that was buffered for the flush at the end of the current iteration. Only the main loop
+     * may call this.
+     */
     void collected(int bytes) {
         collectedBytes += bytes;
     }
 
-    /** For the loop's thread: one write per connection that got answers in this turn. */
+    /**
+     * Writes the responses that were buffered in this iteration, with one write per connection. Only the main loop may
+     * call this.
+     */
     public void flush() {
         withAnswers.forEach(Runnable::run);
         withAnswers.clear();
@@ -407,12 +450,15 @@ public final class Server {
         }
     }
 
-    /** Begins no more requests by HTTP and RESP, and returns when those under way are answered; the node has to serve until then. */
+    /**
+     * Stops starting new HTTP and RESP requests and blocks until the in-flight ones have been answered, or for at most
+     * {@code timeoutMs}. The node must keep serving requests until then.
+     */
     public void dismissGuests(long mostMs) {
         doorway.dismiss(mostMs);
     }
 
-    /** Closes all connections; what was written before still goes out where the other side reads. */
+    /** Closes all connections. Data that has already been written is still delivered to clients that are reading. */
     public void close() {
         connections.forEach(InboundConnection::close);
         if (doorway != null) {

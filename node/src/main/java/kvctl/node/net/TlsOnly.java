@@ -18,8 +18,9 @@ import kvctl.protocol.HelloReply;
 import kvctl.protocol.Tls;
 
 /**
- * Stands before everything else at the port of a node with certificates. A connection that begins with TLS gets on, in
- * whatever protocol it speaks inside; any other one is told in its own protocol that there is no other way.
+ * Enforces TLS on the port of a node that has certificates, ahead of all protocol handlers. A connection that starts
+ * with a TLS handshake may use any protocol inside it. Any other connection gets an error in its own protocol saying
+ * that TLS is required.
  */
 final class TlsOnly extends ByteToMessageDecoder {
     private static final byte HANDSHAKE = 0x16;
@@ -30,9 +31,12 @@ final class TlsOnly extends ByteToMessageDecoder {
     private final Consumer<String> refused;
 
     /**
-     * @param handshakes does the arithmetic of handshakes, which would hold up heartbeats on the event loop
-     * @param name of the node
-     * @param refused is told why somebody was not let in
+     * Creates the handler for one connection.
+     *
+     * @param handshakeExecutor runs the handshake's cryptography, which would delay heartbeats if it ran on the event
+     *     loop
+     * @param nodeName the name of this node, for error messages
+     * @param rejectionListener receives the reason whenever a connection is rejected
      */
     TlsOnly(Tls tls, Executor handshakes, String name, Consumer<String> refused) {
         this.tls = tls;
@@ -41,7 +45,10 @@ final class TlsOnly extends ByteToMessageDecoder {
         this.refused = refused;
     }
 
-    /** A connection that was closed meanwhile is not worth the work: those behind it wait for it. */
+    /**
+     * Submits a TLS handshake task. The task is skipped if its connection has closed in the meantime, because other
+     * handshakes are queued behind it.
+     */
     private void shakeHands(Channel channel, Runnable task) {
         handshakes.execute(() -> {
             if (channel.isOpen()) {
@@ -50,7 +57,9 @@ final class TlsOnly extends ByteToMessageDecoder {
         });
     }
 
-    /** Closes without a good-bye of TLS, which would wait until the other side takes it. */
+    /**
+     * Closes a connection without sending a TLS close_notify alert, which would wait until the remote side reads it.
+     */
     static void closeAtOnce(Channel channel) {
         ChannelHandlerContext outermost = channel.pipeline().firstContext();
         if (outermost != null) {
