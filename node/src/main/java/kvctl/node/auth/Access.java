@@ -12,25 +12,29 @@ import kvctl.text.TextDecoder;
 import kvctl.text.Tokens;
 
 /**
- * The roles of clients. A token opens one: that of data reads and writes keys and looks at the cluster, that of the
- * administrator changes it, breaks it on purpose, and lets a node in as a peer. Immutable.
+ * The token-based access control policy of a node. The data token allows reading and writing keys and inspecting the
+ * cluster. The admin token also allows reconfiguring the cluster, injecting faults and connecting as a peer node. This
+ * class is immutable.
  */
 public final class Access {
-    /** Names of the files that hold the {@link Tokens} of a role. */
+    /** The names of the files that contain each role's {@link Tokens}. */
     public static final String ADMIN_FILE = "admin.token";
 
     public static final String DATA_FILE = "data.token";
 
-    /** Every client may do everything: for nodes without tokens, which listen on loopback only. */
+    /**
+     * The policy that allows every client to do everything. It is for nodes without tokens, which listen only on
+     * loopback.
+     */
     public static final Access OPEN = new Access("", "");
 
-    /** The rights of a connection; each role has those of the ones before it. */
+    /** The permissions of a connection. Each role includes the permissions of the roles declared before it. */
     public enum Role {
-        /** Nothing: its token is wrong, or it has none and needs one. */
+        /** No access: the token is wrong, or is required but missing. */
         NOBODY,
-        /** Read and write keys, look at the cluster. */
+        /** May read and write keys and inspect the cluster. */
         DATA,
-        /** Change the cluster and break it. */
+        /** May also reconfigure the cluster and inject faults. */
         ADMIN
     }
 
@@ -43,9 +47,9 @@ public final class Access {
     }
 
     /**
-     * Reads the tokens of a folder; without a file for the role of data, that is open to every client.
+     * Reads the token files in a directory. If there is no data token file, clients get the data role without a token.
      *
-     * @throws IOException if there is no token of the administrator
+     * @throws IOException if there is no admin token
      */
     public static Access read(Path folder) throws IOException {
         Path dataFile = folder.resolve(DATA_FILE);
@@ -57,12 +61,16 @@ public final class Access {
         return access;
     }
 
-    /** The texts of the two files; empty: there is none. */
+    /** Creates a policy from the contents of the two token files. An empty string means that the role has no token. */
     public static Access of(String admin, String data) {
         return new Access(admin, data);
     }
 
-    /** @param token as it came; empty: none */
+    /**
+     * Returns the role that a token grants.
+     *
+     * @param token the token as the client sent it, or an empty string if it sent none
+     */
     public Role roleOf(String token) {
         if (admin.isEmpty() || isAmong(token, admin)) {
             return Role.ADMIN;
@@ -71,12 +79,14 @@ public final class Access {
         return welcome ? Role.DATA : Role.NOBODY;
     }
 
-    /** Whether it is one of the cluster's tokens; a cluster without tokens knows none. */
+    /** Returns whether the token is one of the cluster's tokens. This is always false in a cluster without tokens. */
     public boolean knows(String token) {
         return !token.isEmpty() && (isAmong(token, admin) || isAmong(token, data));
     }
 
-    /** Takes as long for every wrong token, so that it can't be guessed piece by piece. */
+    /**
+     * Compares a token with all accepted tokens in constant time, so that a timing attack cannot guess it byte by byte.
+     */
     private static boolean isAmong(String token, List<String> accepted) {
         boolean found = false;
         for (String each : accepted) {
@@ -85,7 +95,7 @@ public final class Access {
         return found;
     }
 
-    /** The least role that a request needs. */
+    /** Returns the minimum role that is required to execute a request. */
     public static Role needed(Request request) {
         boolean changes = request instanceof Request.Reconfigure reconfigure && !reconfigure.planOnly()
                 || request instanceof Request.SteerMoves
@@ -98,17 +108,20 @@ public final class Access {
         return changes ? Role.ADMIN : Role.DATA;
     }
 
-    /** True if a client without a token may do nothing. */
+    /**
+     * Returns whether both an admin token and a data token are configured, so that a client without a token has no
+     * access.
+     */
     boolean hasBoth() {
         return !admin.isEmpty() && !data.isEmpty();
     }
 
-    /** The token for reading and writing; empty if none is needed. */
+    /** Returns the token for reading and writing keys, or an empty string if none is required. */
     public String ofData() {
         return data.isEmpty() ? "" : data.get(0);
     }
 
-    /** The token that this node shows to the others, which take no peer without it. */
+    /** Returns the token that this node presents to other nodes, which require it from every peer. */
     String ofPeers() {
         return admin.isEmpty() ? "" : admin.get(0);
     }

@@ -8,24 +8,26 @@ import java.net.UnknownHostException;
 import java.nio.file.Path;
 import kvctl.node.topology.Topology;
 
-/** Whether the port of a node is safe where it is to be. */
+/** Startup checks that the address on which a node is about to listen is secure and reachable by the other nodes. */
 public final class BindSafetyCheck {
     private BindSafetyCheck() {}
 
     /**
-     * A port that only its own machine reaches is open to all who are there; any other one needs TLS and both tokens.
+     * Checks that the node's port is adequately protected, using the tokens configured in the topology. A loopback port
+     * may be open to all local users; any other port requires TLS and both tokens.
      *
-     * @return null if that is so; else what is missing, and what to do, in one line
+     * @return null if the port is safe; otherwise one line that says what is missing and how to fix it
      */
     public static String problem(Topology topology, Topology.Node node) {
         return problem(topology, node, named(topology.service().tokens()));
     }
 
     /**
-     * As above.
+     * Checks that the node either listens on loopback or is protected by TLS and both tokens of the given policy.
      *
-     * @param node where it is to listen
-     * @param access what tokens open there
+     * @param node the node, with the address on which it will listen
+     * @param access the access policy that the node will use
+     * @return null if the port is safe; otherwise one line that says what is missing and how to fix it
      */
     public static String problem(Topology topology, Topology.Node node, Access access) {
         try {
@@ -46,17 +48,20 @@ public final class BindSafetyCheck {
     }
 
     /**
-     * A node that listens on loopback has no peers on other machines. Some systems' installers write the machine's own name
-     * beside 127.0.1.1 into its /etc/hosts, so that only the others find the right address by it.
+     * Checks that a node that listens on loopback has no peers on other machines. Some operating system installers map
+     * the machine's own name to 127.0.1.1 in /etc/hosts, so that the name resolves to the correct address only on other
+     * machines.
      *
-     * @return null if no node is elsewhere, or all can reach this one; else what to do, in one line
+     * @return null if all nodes are on this machine or can reach this node; otherwise one line that says how to fix the
+     *     problem
      */
     public static String unreachable(Topology topology, Topology.Node node) {
         InetAddress own = address(node);
         if (own == null || !own.isLoopbackAddress()) {
             return null;
         }
-        // The first name that takes long or is unknown ends the search: no start waits for DNS, only a refusal may.
+        // Stop at the first name that is remote or does not resolve, so that a slow DNS lookup can delay only a failed
+        // start, not a successful one.
         return topology.present().stream()
                 .filter(other -> !isHere(address(other)))
                 .findFirst()

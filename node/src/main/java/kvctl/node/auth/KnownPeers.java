@@ -12,28 +12,30 @@ import kvctl.node.topology.Topology;
 import kvctl.text.AtomicFile;
 
 /**
- * Which data directory each peer had when it was first met, by its incarnation. A peer that comes back with another one
- * was wiped: it has forgotten votes and entries that others count on, so it is not listened to under its old name
- * (HAZARDS D11). One that was wiped before it was ever met here passes as new.
+ * Remembers the incarnation (the identity of the data directory) that each peer had at first contact. A peer that
+ * returns with a different incarnation has been wiped. It has forgotten votes and log entries that other nodes rely on,
+ * so it is not accepted under its old name (HAZARDS D11). A peer that was wiped before its first contact with this node
+ * is indistinguishable from a new one.
  *
- * <p>Kept in a small file, a line {@code nodeId incarnation xCRC32C} per peer, written before the first talk with a peer. A line
- * that is damaged is left out, and the peer met anew. Safe for use by many threads.
+ * <p>The incarnations are stored in a small file with one line {@code nodeId incarnation xCRC32C} per peer, which is
+ * written before any messages are exchanged with that peer. A corrupt line is skipped, and its peer is treated as new.
+ * This class is thread-safe.
  */
 public final class KnownPeers {
     private final Path file;
     private final TreeMap<Integer, Long> incarnations = new TreeMap<>();
 
-    /** Names of the nodes that there are, by id; null as long as only the topology tells. */
+    /** The names of the cluster's current nodes by id, or null while only the topology is known. */
     private volatile Map<Integer, String> names;
 
-    /** Incarnations of nodes that lost their disk and were let in again. */
+    /** The new incarnations of the nodes that lost their disk and were readmitted, by node id. */
     private volatile Map<Integer, Long> replaced = Map.of();
 
     private volatile boolean outside;
 
     private boolean isNew;
 
-    /** Remembers in memory only. */
+    /** Creates an instance that keeps the incarnations only in memory. */
     public KnownPeers() {
         this(null);
     }
@@ -43,9 +45,9 @@ public final class KnownPeers {
     }
 
     /**
-     * Those of the file, if it is there, which is kept up to date from now on.
+     * Loads the known peers from a file, if it exists. Later changes are written to the same file.
      *
-     * @throws IOException if it can't be read; the message is one line for a user
+     * @throws IOException if the file cannot be read; the message is a single line meant for users
      */
     public static KnownPeers read(Path file) throws IOException {
         KnownPeers known = new KnownPeers(file);
@@ -75,7 +77,7 @@ public final class KnownPeers {
                 incarnations.put(nodeId, incarnation);
             }
         } catch (NumberFormatException | ArrayIndexOutOfBoundsException e) {
-            return; // Damaged.
+            return; // Skip the corrupt line.
         }
     }
 
@@ -94,12 +96,14 @@ public final class KnownPeers {
     }
 
     /**
-     * Takes over what the cluster has decided.
+     * Adopts the membership that the cluster has decided on.
      *
-     * @param newNames of the nodes that there are, by id
-     * @param newReplaced incarnations of nodes that lost their disk and were let in again
-     * @param isOutside this node is not let in yet, with this disk: what it knows of the cluster may be wrong
-     * @param hasNothing this node has no part in the cluster yet: nobody counts on what it remembers of others' disks
+     * @param newNames the names of the current nodes, by id
+     * @param newReplaced the new incarnations of the nodes that lost their disk and were readmitted
+     * @param isNotAdmitted whether this node has yet to be admitted with its current disk, so that its view of the
+     *     cluster may be wrong
+     * @param hasNoState whether this node has no part in the cluster yet, so that nothing depends on the incarnations
+     *     that it remembers
      */
     public synchronized void know(
             Map<Integer, String> newNames, Map<Integer, Long> newReplaced, boolean isOutside, boolean hasNothing) {
@@ -114,7 +118,7 @@ public final class KnownPeers {
         }
     }
 
-    /** Another node knows this one by a disk that is gone. */
+    /** Marks this node as not admitted, because another node knows it by an earlier incarnation whose disk is lost. */
     public void isLost() {
         outside = true;
     }
@@ -123,13 +127,16 @@ public final class KnownPeers {
         return outside;
     }
 
-    /** True if the peer was let in again with this disk: the cluster has begun without it. */
+    /**
+     * Returns whether the peer was readmitted with this incarnation, which means that the cluster was bootstrapped
+     * before its current disk existed.
+     */
     boolean hasReplaced(int nodeId, long incarnation) {
         Long known = replaced.get(nodeId);
         return known != null && known == incarnation;
     }
 
-    /** Null: there is no such node, or it is not known here. */
+    /** Returns the name of a node, or null if this node does not know of a node with that id. */
     String name(int nodeId, Topology topology) {
         if (names != null) {
             return names.get(nodeId);
@@ -138,13 +145,16 @@ public final class KnownPeers {
         return isThere ? topology.node(nodeId).name() : null;
     }
 
-    /** True if the peer is known, with another disk. */
+    /** Returns whether the peer is known under a different incarnation than the given one. */
     public synchronized boolean knowsOther(int nodeId, long incarnation) {
         Long known = incarnations.get(nodeId);
         return known != null && known != incarnation;
     }
 
-    /** True if the peer is new or the same as ever. */
+    /**
+     * Returns whether the peer is new or still has its known incarnation, and durably records the incarnation of a new
+     * peer. While this node has no part in the cluster, it also accepts and records a changed incarnation.
+     */
     public synchronized boolean accepts(int nodeId, long incarnation) {
         Long known = incarnations.get(nodeId);
         if (known != null && (known == incarnation || !isNew)) {

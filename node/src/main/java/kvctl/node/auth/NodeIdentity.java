@@ -8,13 +8,14 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
 
 /**
- * The identity of this node, and its judgement of others (HAZARDS R19, A6).
+ * The identity and credentials of this node. It creates the node's side of the hello handshake and validates the other
+ * side (HAZARDS R19, A6).
  *
- * @param clusterId of the cluster; nodes and clients of another one are refused
- * @param incarnation of the data directory
- * @param known the peers' incarnations
- * @param access what tokens open
- * @param tls null: connections are not encrypted
+ * @param clusterId the id of this cluster; nodes and clients of other clusters are rejected
+ * @param incarnation identifies this node's data directory
+ * @param knownPeers the incarnations of the other nodes
+ * @param access the policy that maps tokens to roles
+ * @param tls the TLS configuration, or null if connections are not encrypted
  */
 public record NodeIdentity(
         String clusterId,
@@ -28,12 +29,18 @@ public record NodeIdentity(
         return node.id();
     }
 
-    /** A node as the map has it; its settings are not known here. */
+    /**
+     * Converts a node of the shard map to a topology node. Its settings are not known here, so this node's settings are
+     * used.
+     */
     public Topology.Node node(ShardMap.Node there) {
         return new Topology.Node(there.nodeId(), there.name(), there.host(), there.port(), node.settings());
     }
 
-    /** The hello to a node that this one dials; with the token only if no other process can have that port. */
+    /**
+     * Creates the hello for an outbound connection to a peer. Without TLS, the token is omitted if the peer has a
+     * loopback port that is not held by this user or root, because the token could leak to another user.
+     */
     public Hello hello(Topology.Node peer) {
         Hello hello = Hello.ofPeer(clusterId, node.id(), node.name(), incarnation);
         boolean safe = tls != null || PortOwner.isOurs(peer.host(), peer.port());
@@ -41,9 +48,9 @@ public record NodeIdentity(
     }
 
     /**
-     * Null if the sender of {@code hello} may come in.
+     * Validates an incoming hello and returns the rejection to send, or null if the sender is accepted.
      *
-     * @param ofNode its certificate is that of a node, or there are none
+     * @param hasNodeCertificate whether the sender presented a node certificate, or TLS is disabled
      */
     public HelloReply.Refused refusal(Hello hello, boolean ofNode) {
         if (hello.minVersion() > Hello.VERSION || hello.maxVersion() < Hello.OLDEST_VERSION) {
@@ -74,7 +81,8 @@ public record NodeIdentity(
                     HelloReply.Code.FORBIDDEN,
                     "%s accepts messages from nodes only with %s".formatted(node.name(), missing));
         }
-        if (peer && !knows(hello.nodeId(), hello.name())) { // Or not yet: that is no reason for it to begin again.
+        if (peer && !knows(hello.nodeId(), hello.name())) {
+            // The peer may just not be known here yet, so avoid WRONG_IDENTITY, which would make it start over.
             return refused(
                     HelloReply.Code.WRONG_CLUSTER,
                     "cluster '%s' has no other node %d with the name '%s'"
@@ -86,7 +94,7 @@ public record NodeIdentity(
         return null;
     }
 
-    /** A name as another process gave it, for the log: never anything that could pass for a line of ours. */
+    /** Sanitizes a name supplied by another process, so that it cannot be used to forge log lines. */
     public static String shown(String name) {
         return Topology.isName(name) ? name : "?";
     }
@@ -96,16 +104,24 @@ public record NodeIdentity(
                 .formatted(peer, node.name());
     }
 
-    /** @param map of the cluster, as this node knows it */
+    /**
+     * Creates the reply that accepts a hello.
+     *
+     * @param map this node's current shard map, which is sent to readmitted peers and, once this node is admitted, to
+     *     clients
+     */
     public HelloReply.Accepted welcome(Hello hello, ShardMap map) {
         int version = Math.min(Hello.VERSION, hello.maxVersion());
         boolean isTold = hello.role() == Hello.Role.PEER
                 ? known.hasReplaced(hello.nodeId(), hello.incarnation())
-                : !known.isOutside(); // Clients then ask another node.
+                : !known.isOutside(); // A client that gets no shard map tries another node.
         return new HelloReply.Accepted(version, clusterId, node.id(), node.name(), incarnation, isTold ? map : null);
     }
 
-    /** Null if {@code reply} is from the node that was dialled; else what is wrong, in one line. */
+    /**
+     * Validates the reply to this node's hello. Returns null if the expected peer accepted it, or else a one-line
+     * description of the problem.
+     */
     public String objection(HelloReply reply, Topology.Node dialled) {
         if (reply instanceof HelloReply.Refused refused) {
             return "refused: " + refused.message();
@@ -131,7 +147,7 @@ public record NodeIdentity(
         return nodeId != node.id() && name.equals(known.name(nodeId, topology));
     }
 
-    /** The node that was refused lost its disk, and could begin anew with the one that it has. */
+    /** Returns whether a rejected peer has lost its disk and is eligible to be readmitted with its new one. */
     public boolean isLost(Hello hello, HelloReply.Refused refusal) {
         return hello.late() && refusal.code() == HelloReply.Code.WRONG_IDENTITY && knows(hello.nodeId(), hello.name());
     }

@@ -4,16 +4,23 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Decides which refusals are logged. A refused peer tries again every two seconds for as long as it runs, and would push all else out
- * of the log. So each reason is logged at once, and then every ten minutes with a count. Safe for use by many threads.
+ * Rate-limits the logging of rejected connections. A rejected peer retries every two seconds for as long as it runs,
+ * which would flood the log. Each reason is therefore logged immediately, and after that every ten minutes with a
+ * count. This class is thread-safe.
  */
 public final class RejectionLogLimiter {
     static final long AGAIN_MS = 600_000;
 
-    /** Strangers choose parts of the reasons; those beyond this number are counted together. */
+    /**
+     * The limit on distinct reasons that are tracked, because unauthenticated clients control part of their text.
+     * Further reasons share one counter.
+     */
     static final int REASONS_MAX = 64;
 
-    /** Lines are at least so far apart, whatever their reasons. A peer tries again, and is logged then. */
+    /**
+     * The minimum interval between two log lines, whatever their reasons. A peer whose rejection is suppressed is
+     * logged when it retries.
+     */
     static final long APART_MS = 1000;
 
     private static final String OTHERS = "";
@@ -26,7 +33,7 @@ public final class RejectionLogLimiter {
     private final Map<String, Seen> reasons = new HashMap<>();
     private long quietUntilMs = Long.MIN_VALUE;
 
-    /** The line to log for one more refusal; null if it is only counted. */
+    /** Records a rejection and returns the line to log, or null if logging is suppressed. */
     public synchronized String line(String reason, long nowMs) {
         if (!reasons.containsKey(reason) && reasons.size() >= REASONS_MAX) {
             reasons.values().removeIf(seen -> nowMs - seen.loggedMs >= 2 * AGAIN_MS);

@@ -1,5 +1,6 @@
 /**
- * The admission of clients and nodes: the roles that tokens open ({@link kvctl.node.auth.Access}), the hello ({@link
- * kvctl.node.auth.NodeIdentity}), and whether a port is safe where it is to be ({@link kvctl.node.auth.BindSafetyCheck}).
+ * Authentication and authorization of clients and nodes. {@link kvctl.node.auth.Access} maps tokens to roles,
+ * {@link kvctl.node.auth.NodeIdentity} validates the hello handshake, and {@link kvctl.node.auth.BindSafetyCheck}
+ * checks that the node can safely listen on its address.
  */
 package kvctl.node.auth;

@@ -20,12 +20,15 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 
-/** The pages about the node and the cluster. */
+/**
+ * The HTTP endpoints that describe the node and the cluster: the home page, health checks, metrics, status and
+ * configuration.
+ */
 final class AdminRoutes {
-    /** Entries that a replica may lack and still count as caught up. */
+    /** The number of committed entries that a replica may have yet to apply while still counting as caught up. */
     private static final long LITTLE_LAG = 1000;
 
-    /** Time for another node to answer, well within the ten seconds that Prometheus waits. */
+    /** The timeout for status requests to other nodes. It is well below Prometheus's ten-second scrape timeout. */
     private static final long OTHERS_MS = 1000;
 
     private static final String METRICS = "text/plain; version=0.0.4; charset=utf-8";
@@ -36,18 +39,18 @@ final class AdminRoutes {
 
     private AdminRoutes() {}
 
-    /** It asks for no more than whether the node is well. */
+    /** Returns whether the request is a liveness or readiness check. */
     static boolean isHealth(HttpRequest request) {
         String path = path(request);
         return path.equals("/healthz") || path.equals("/readyz");
     }
 
-    /** It is answered with events, by {@link StatusEventStream}. */
+    /** Returns whether the request is for the status events that {@link StatusEventStream} sends. */
     static boolean isStream(HttpRequest request) {
         return path(request).equals("/v1/events") && request.method().equals(HttpMethod.GET);
     }
 
-    /** Whether {@link WatchStream} answers the request. */
+    /** Returns whether the request is for a watch, which {@link WatchStream} serves. */
     static boolean isWatch(HttpRequest request) {
         return path(request).equals("/v1/watch") && request.method().equals(HttpMethod.GET);
     }
@@ -60,7 +63,11 @@ final class AdminRoutes {
         return request.uri().replaceFirst("\\?.*", "");
     }
 
-    /** @throws HttpException if there is no such page */
+    /**
+     * Routes a request to its endpoint and returns the response.
+     *
+     * @throws HttpException if the path does not exist or does not support the request's method
+     */
     static CompletableFuture<Answer> answer(HttpRequest request, Gateway node) throws HttpException {
         String path = path(request);
         CompletableFuture<Answer> answer = switch (path) {
@@ -83,7 +90,7 @@ final class AdminRoutes {
         return answer;
     }
 
-    /** Null: there is none. */
+    /** Returns a response with the static asset at the given path, or null if there is none. */
     private static CompletableFuture<Answer> file(String path) {
         StaticAsset file = path.startsWith(PICTURE) ? StaticAsset.find(path.substring(PICTURE.length())) : null;
         return file == null
@@ -128,7 +135,10 @@ final class AdminRoutes {
         });
     }
 
-    /** The status of the nodes that share a group with this one and answer it in time; {@code kvctl status} judges by the same. */
+    /**
+     * Fetches the status of the nodes that share a group with this one, omitting those that do not respond in time.
+     * {@code kvctl status} bases its assessment on the same data.
+     */
     private static CompletableFuture<List<NodeStatus>> others(Gateway node, ShardMap map) {
         int self = node.node().id();
         List<CompletableFuture<NodeStatus>> asked = map.groups().stream()
@@ -149,7 +159,10 @@ final class AdminRoutes {
         return Answer.of(HttpResponseStatus.OK, Answer.JSON, Json.of(value));
     }
 
-    /** Whether each group with a replica here knows its leader, and the replica has nearly all that is committed. */
+    /**
+     * Returns the readiness response. The node is ready if each of its replicas knows its leader and has applied nearly
+     * all committed entries.
+     */
     private static Answer ready(NodeStatus status) {
         List<String> problems = new ArrayList<>();
         for (NodeStatus.Replica replica : status.replicas()) {

@@ -15,7 +15,7 @@ import java.util.Date;
 import java.util.Map;
 
 /**
- * An HTTP response.
+ * The status, headers and body of an HTTP response.
  *
  * @param largeBody if not null, it is sent instead of {@code body}, which is then empty
  */
@@ -23,7 +23,7 @@ record Answer(HttpResponseStatus status, HttpHeaders headers, byte[] body, Large
     static final String TEXT = "text/plain; charset=utf-8";
     static final String JSON = "application/json";
 
-    /** The date of all answers in one second, which is worded once. */
+    /** The value of the Date header, which is formatted once and shared by all responses in the same second. */
     private record Dated(long second, String text) {}
 
     private static volatile Dated dated = new Dated(0, "");
@@ -44,7 +44,9 @@ record Answer(HttpResponseStatus status, HttpHeaders headers, byte[] body, Large
         return largeBody == null ? body.length : largeBody.length();
     }
 
-    /** Adds the date, and what keeps caches and other sites away. */
+    /**
+     * Adds the Date header and the headers that disable caching, content sniffing and cross-origin use of the response.
+     */
     static HttpHeaders guard(HttpHeaders headers) {
         long second = System.currentTimeMillis() / 1000;
         Dated last = dated;
@@ -58,12 +60,15 @@ record Answer(HttpResponseStatus status, HttpHeaders headers, byte[] body, Large
                 .set("Cross-Origin-Resource-Policy", "same-origin");
     }
 
-    /** One line. */
+    /** Returns a plain-text response that consists of one line. */
     static Answer line(HttpResponseStatus status, String line) {
         return of(status, TEXT, (line + "\n").getBytes(UTF_8));
     }
 
-    /** Bytes as they are; a browser shows them if they are text, and never takes them for anything else. */
+    /**
+     * Returns a response with a value's raw bytes. The content type lets a browser display UTF-8 text, but never
+     * interpret the value as anything else.
+     */
     static Answer raw(byte[] value) {
         boolean text = ByteBufUtil.isText(Unpooled.wrappedBuffer(value), UTF_8);
         return of(HttpResponseStatus.OK, text ? TEXT : "application/octet-stream", value);

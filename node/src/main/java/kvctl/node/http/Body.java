@@ -7,11 +7,14 @@ import kvctl.node.loop.RealClock;
 import kvctl.node.net.Gateway;
 import kvctl.protocol.Limits;
 
-/** The body of a request as it comes in, within the room that the node has for large ones (HAZARDS A1). */
+/**
+ * Accumulates the body of an HTTP request as it arrives. A large body first reserves memory from the node's budget for
+ * large requests (HAZARDS A1).
+ */
 public final class Body {
     static final int MAX_BYTES = Limits.VALUE_MAX_BYTES + Limits.KEY_MAX_BYTES;
 
-    /** So little needs no room of its own. */
+    /** Bodies up to this size need no memory reservation. */
     private static final int SMALL_BYTES = 16 << 10;
 
     private final Gateway node;
@@ -24,7 +27,11 @@ public final class Body {
     private long waitedMs;
     private Future<?> deadline;
 
-    /** @param length as announced, at most {@link #MAX_BYTES}; -1: it will show */
+    /**
+     * Creates an empty body.
+     *
+     * @param length the declared content length, at most {@link #MAX_BYTES}, or -1 if it is not known in advance
+     */
     Body(Gateway node, long length) {
         this.node = node;
         this.announced = length;
@@ -33,10 +40,11 @@ public final class Body {
     }
 
     /**
-     * Runs the task when the body may come, now or later; {@link #close} is to be called afterwards.
+     * Reserves memory for the body if necessary, and runs {@code task} as soon as the body may be read. The caller must
+     * call {@link #close} afterwards.
      *
-     * @param refused runs instead if there is no room before the request has to be answered
-     * @param late runs if the body takes too long for the room that it holds
+     * @param onRejected runs instead if no memory becomes available before the request's deadline
+     * @param onReadTimeout runs if the body holds its reservation for too long without arriving completely
      */
     void whenRoom(Runnable refused, Runnable late, Runnable task) {
         if (claimed == 0) {
@@ -53,7 +61,9 @@ public final class Body {
         node.takeRoom(claimed, begin, refused);
     }
 
-    /** How long there was no room for it, while its client waited already. */
+    /**
+     * Returns how long the request waited for its memory reservation. That time counts against the client's timeout.
+     */
     long waitedMs() {
         return waitedMs;
     }
@@ -83,7 +93,7 @@ public final class Body {
         return size == bytes.length ? bytes : Arrays.copyOf(bytes, size);
     }
 
-    /** Gives the room back; may be called again. */
+    /** Releases the memory reservation. This method is idempotent. */
     void close() {
         if (granted) {
             granted = false;

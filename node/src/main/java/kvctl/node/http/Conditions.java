@@ -8,9 +8,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** The headers {@code If-Match} and {@code If-None-Match}, whose tags are versions (RFC 9110, 13.1). */
+/**
+ * Parses the conditional request headers {@code If-Match} and {@code If-None-Match}, whose entity tags are key versions
+ * (RFC 9110, 13.1).
+ */
 final class Conditions {
-    /** The version in a condition that any existing key meets. */
+    /** A pseudo-version that matches any existing key, as in {@code If-Match: *}. */
     static final long EXISTS = -2;
 
     private static final Pattern TAG = Pattern.compile("\"([1-9]\\d{0,17})\"");
@@ -18,9 +21,10 @@ final class Conditions {
     private Conditions() {}
 
     /**
-     * The versions of which the key of a write must have one; 0: it must not exist; or {@link #EXISTS}.
+     * Parses the precondition of a write into the versions of which the key must have one. Version 0 means that the key
+     * must not exist, and {@link #ANY_VERSION} that it must exist.
      *
-     * @return empty if the write has no condition
+     * @return an empty list if the write is unconditional
      */
     static List<Long> ofWrite(HttpHeaders headers, KeyRequest.Verb verb) throws HttpException {
         List<String> match = items(headers, HttpHeaderNames.IF_MATCH);
@@ -49,13 +53,16 @@ final class Conditions {
         return versions;
     }
 
-    /** Whether the client of a read says that it has this version already. */
+    /**
+     * Returns whether {@code If-None-Match} matches the entity tag, which means that the reading client already has
+     * this version.
+     */
     static boolean isKnown(HttpHeaders headers, String tag) {
         return items(headers, HttpHeaderNames.IF_NONE_MATCH).stream()
                 .anyMatch(known -> known.equals("*") || known.equals(tag) || known.equals("W/" + tag));
     }
 
-    /** The items of a header that is a list, over all of its lines. */
+    /** Returns the elements of a comma-separated header, across all of its occurrences. */
     static List<String> items(HttpHeaders headers, CharSequence name) {
         return headers.contains(name)
                 ? headers.getAll(name).stream()

@@ -12,31 +12,34 @@ import java.util.function.Predicate;
 import kvctl.node.topology.Topology;
 
 /**
- * Keeps out what a browser sends on behalf of a page that is not this node's. A page anywhere can have a browser ask for
- * {@code http://127.0.0.1:7101/set?key=...}; only the browser can tell, so what it says is looked at:
+ * Protects against cross-site request forgery (CSRF). Any web page can make a browser request
+ * {@code http://127.0.0.1:7101/set?key=...}. Only the browser knows where a request comes from, so this class checks
+ * the headers that browsers send:
  *
  * <ul>
- *   <li>{@code Sec-Fetch-Site} and {@code BootstrapRecord}: whose page asks. Another port of the same host is another page. Its links
- *       may be followed to what only reads.
- *   <li>{@code Host}: what name the browser knows us by. A site that lets its own name point here (DNS rebinding) passes for
- *       this one otherwise. Addresses and localhost can't be made to point elsewhere, so they are good, whatever the port:
- *       the port is the one that was dialled, maybe through a tunnel.
- *   <li>{@code Sec-Purpose} and its forerunners: a browser fetches links, and what is half typed as an address, before
- *       anybody wants the page. That may read only.
+ * <li>{@code Sec-Fetch-Site} and {@code Origin} identify the page that made the request. Another port on the same host
+ *     counts as another site. Links from other sites may be followed to read-only endpoints.
+ * <li>{@code Host} is the name by which the browser knows this node. Without this check, a site that points its own
+ *     name at this node (DNS rebinding) would pass as the same origin. IP addresses and localhost cannot be rebound, so
+ *     they are accepted with any port, since the client may have connected through a tunnel.
+ * <li>{@code Sec-Purpose} and its predecessors mark prefetches of links and partly typed URLs, which the user has not
+ *     asked for. Such requests may only read.
  * </ul>
  */
 final class CsrfGuard {
     private static final String FETCH_SITE = "Sec-Fetch-Site";
 
-    /** How browsers say that they fetch ahead; the first is the one that is left. */
+    /** The headers with which browsers mark prefetch requests. Only the first is still current. */
     private static final List<String> PURPOSES = List.of("Sec-Purpose", "Purpose", "X-Moz", "X-Purpose");
 
     private CsrfGuard() {}
 
     /**
-     * @param isNode whether a node of the cluster goes by that host name
-     * @param changes the request changes something, whatever its method
-     * @throws HttpException if another site may be behind it
+     * Rejects a request that a browser may have sent on behalf of another site.
+     *
+     * @param isNodeHost tests whether a host name belongs to a node of the cluster
+     * @param isWrite whether the request modifies data, regardless of its HTTP method
+     * @throws HttpException if the request may originate from another site
      */
     static void check(HttpRequest request, boolean tls, Predicate<String> isNode, boolean changes)
             throws HttpException {
@@ -75,7 +78,10 @@ final class CsrfGuard {
         return purpose.startsWith("prefetch") || purpose.startsWith("preview");
     }
 
-    /** Somebody clicked on another page: he sees the answer, and that page does not. */
+    /**
+     * Returns whether the user followed a link from another page. The user then sees the response, but that page cannot
+     * read it.
+     */
     private static boolean isFollowedLink(HttpRequest request) {
         return request.method().equals(HttpMethod.GET)
                 && request.headers().get("Sec-Fetch-Mode", "").equals("navigate")
@@ -83,8 +89,9 @@ final class CsrfGuard {
     }
 
     /**
-     * Whether the client knows the node by the address in the map, and so can find the others by theirs. One that came through a proxy,
-     * a tunnel or the port of a container does not.
+     * Returns whether the client addressed this node by its address in the shard map, and so can presumably reach the
+     * other nodes at theirs. This is false for a client that came through a proxy, a tunnel or a container's published
+     * port.
      */
     static boolean isOwnAddress(HttpRequest request, Topology.Node node) {
         String host = request.headers().get(HttpHeaderNames.HOST, node.address());
@@ -93,7 +100,7 @@ final class CsrfGuard {
                 || loopback.equals(node.address().replaceFirst("^localhost:", "127.0.0.1:"));
     }
 
-    /** Without the port. */
+    /** Returns the value of a Host header in lower case and without the port. */
     private static String name(String host) {
         int end = host.startsWith("[") ? host.indexOf(']') + 1 : host.lastIndexOf(':');
         return (end > 0 ? host.substring(0, end) : host).toLowerCase(Locale.ROOT);

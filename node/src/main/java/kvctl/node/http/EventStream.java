@@ -14,7 +14,7 @@ import io.netty.handler.codec.http.HttpVersion;
 import java.util.Map;
 import kvctl.node.net.ChunkedContent;
 
-/** The form of server-sent events. */
+/** Writes responses in the server-sent events (SSE) format. */
 final class EventStream {
     static final String MEDIA_TYPE = "text/event-stream";
 
@@ -24,7 +24,10 @@ final class EventStream {
 
     private EventStream() {}
 
-    /** The connection is for nothing else from here on. */
+    /**
+     * Sends the response headers that start an event stream. The connection cannot be used for other requests
+     * afterwards.
+     */
     static void begin(ChannelHandlerContext ctx) {
         DefaultHttpResponse head = new DefaultHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.OK);
         Answer.guard(head.headers())
@@ -44,7 +47,11 @@ final class EventStream {
         return Answer.of(HttpResponseStatus.OK, CONTENT_TYPE, stream.getBytes(UTF_8));
     }
 
-    /** @param id null: the event has none */
+    /**
+     * Sends an event whose data is encoded as JSON.
+     *
+     * @param id the event's id, or null if it has none
+     */
     static ChannelFuture send(ChannelHandlerContext ctx, String kind, String id, Object data) {
         return ctx.writeAndFlush(
                 new DefaultHttpContent(Unpooled.wrappedBuffer(head(kind, id), Json.of(data), END_OF_EVENT)));
@@ -63,7 +70,9 @@ final class EventStream {
         return ("event: " + kind + (id == null ? "" : "\nid: " + id) + "\ndata: ").getBytes(UTF_8);
     }
 
-    /** An id alone is no event to a browser, which remembers it all the same. */
+    /**
+     * Sends an id without an event. A browser dispatches nothing for it, but still remembers it as the last event id.
+     */
     static void sendId(ChannelHandlerContext ctx, String id) {
         ctx.writeAndFlush(new DefaultHttpContent(Unpooled.copiedBuffer("id: " + id + "\n\n", UTF_8)));
     }

@@ -18,7 +18,7 @@ import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
 import kvctl.protocol.Voice;
 
-/** A node's figures in the text format of Prometheus. */
+/** Formats a node's metrics in the Prometheus text exposition format. */
 final class Exposition {
     private static final String COUNTER = "counter";
     private static final String GAUGE = "gauge";
@@ -26,12 +26,12 @@ final class Exposition {
     private final StringBuilder text = new StringBuilder();
 
     /**
-     * The state that is told.
+     * The state of a node from which its metrics are computed.
      *
-     * @param waitingRequests requests that wait for the node's loop
-     * @param unreadBytes of answers that wait until clients read them
-     * @param connections by protocol
-     * @param heapBytes in use
+     * @param queuedRequests the number of requests that are queued for the node's main loop
+     * @param unreadResponseBytes the size of the responses that clients have not read yet
+     * @param connections the number of open connections by protocol
+     * @param heapBytes the Java heap in use
      */
     record Figures(
             NodeStatus status,
@@ -43,7 +43,7 @@ final class Exposition {
             long heapBytes,
             Neighbours neighbours,
             Host host) {
-        /** The replicas of a group, here and on the nodes that have answered, by node id. */
+        /** Returns a group's replicas on this node and on the peers that responded, by node id. */
         Map<Integer, NodeStatus.Replica> replicas(int groupId) {
             Map<Integer, NodeStatus.Replica> replicas = new TreeMap<>();
             Stream.concat(Stream.of(status), neighbours.answers().stream())
@@ -53,7 +53,10 @@ final class Exposition {
             return replicas;
         }
 
-        /** The replica here has to get what its group has before it is of use. */
+        /**
+         * Returns whether the local replica must still copy its group's data before it is useful: it is recovering, is
+         * a learner or needs a snapshot.
+         */
         boolean copies(NodeStatus.Replica own) {
             Map<Integer, NodeStatus.Replica> all = replicas(own.groupId());
             Integer leader = Voice.leader(all);
@@ -65,12 +68,18 @@ final class Exposition {
         }
     }
 
-    /** @param answers of the other nodes of this node's groups */
+    /**
+     * This node's view of the rest of the cluster.
+     *
+     * @param statuses the statuses reported by the other members of this node's groups
+     */
     record Neighbours(ShardMap map, List<NodeStatus> answers, List<Vitals.Link> links) {}
 
     /**
-     * @param backupMs when the last backup was complete; 0: never
-     * @param ends null without TLS
+     * Information about the node's process and host.
+     *
+     * @param lastBackupMs when the last backup completed, or 0 if none is known
+     * @param certificateExpiry when the certificates expire, or null if TLS is disabled
      */
     record Host(HostMetrics.Costs costs, long backupMs, Tls.Ends ends, Build build) {}
 
@@ -161,7 +170,10 @@ final class Exposition {
                 metrics.count(Metrics.Event.SNAPSHOT_RECEIVED));
     }
 
-    /** The names that begin with {@code process} are those that Prometheus' own clients use. */
+    /**
+     * Writes the metrics about the build, certificates, process and backups. Names that start with {@code process}
+     * follow the conventions of the official Prometheus client libraries.
+     */
     private void host(Figures figures) {
         Build build = figures.host().build();
         family("kvctl_build_info", GAUGE, "The release that the node runs, and its commit.");
@@ -219,7 +231,7 @@ final class Exposition {
                 .value(link.refusal().isEmpty() ? 0 : 1));
     }
 
-    /** The figures of each replica. */
+    /** Extracts the value of one metric from a replica's status. */
     private interface OfReplica {
         long value(NodeStatus.Replica replica);
     }
@@ -317,7 +329,10 @@ final class Exposition {
         return BigDecimal.valueOf(number).stripTrailingZeros().toPlainString();
     }
 
-    /** Names and values in turn. */
+    /**
+     * Writes the name and labels of a sample, whose value must follow. {@code labels} alternates between names and
+     * values.
+     */
     private Exposition sample(String name, String... labels) {
         text.append(name);
         for (int i = 0; i < labels.length; i += 2) {

@@ -1,6 +1,7 @@
 /**
- * The node's HTTP: {@link kvctl.node.http.HttpInitializer} is what a connection gets, {@code HttpConnectionHandler} one request after the other
- * on it, {@code KeyRequest} what is done to a key, {@code CsrfGuard} keeps out pages of other sites. Beginnings of lines, headers and
- * bodies are bounded before anything is made of them.
+ * The HTTP API of a node. {@link kvctl.node.http.HttpInitializer} sets up a connection's pipeline,
+ * {@code HttpConnectionHandler} processes its requests one at a time, {@code KeyRequest} parses operations on a key,
+ * and {@code CsrfGuard} rejects cross-site requests. Size limits are enforced on request lines, headers and bodies
+ * before they are interpreted.
  */
 package kvctl.node.http;

@@ -6,12 +6,12 @@ import java.util.LinkedHashSet;
 import java.util.Set;
 
 /**
- * Connections that have not identified themselves yet. There are so many at most: for one more, the eldest is closed. So a
- * flood of them costs a bounded amount of memory, and a client that says its hello at once gets through (HAZARDS A1). For
- * the event loop only.
+ * Tracks the connections that have not authenticated yet and limits their number. At the limit, each new connection
+ * evicts the oldest one. A connection flood therefore uses a bounded amount of memory, and a client that sends its
+ * hello promptly still gets through (HAZARDS A1). This class is confined to the event loop.
  */
 public final class UnauthenticatedConnections {
-    /** Half a handshake of TLS holds some 50 KB. */
+    /** The limit on unauthenticated connections. An unfinished TLS handshake holds about 50 KB. */
     public static final int MAX = 256;
 
     private final Set<Channel> waiting = new LinkedHashSet<>();
@@ -27,7 +27,7 @@ public final class UnauthenticatedConnections {
         channel.closeFuture().addListener(closed -> waiting.remove(channel));
     }
 
-    /** It is a client or a peer now, and has limits of its own. */
+    /** Stops tracking a connection that has authenticated as a client or peer. Other limits apply to it from now on. */
     void met(Channel channel) {
         waiting.remove(channel);
     }
