@@ -8,9 +8,9 @@ import kvctl.node.net.Gateway;
 import kvctl.protocol.NodeStatus;
 
 /**
- * The page that a browser gets at the node's address: what this node sees, drawn live, and below that a table and forms,
- * which need no script. The forms have this node do it whichever node leads: another one would take the browser for that of
- * another site.
+ * The HTML page at a node's root URL. It shows a live visualization of the cluster as this node sees it, followed by a
+ * table and forms that work without JavaScript. The forms have this node proxy their requests to the leader, because
+ * another node would reject a redirected browser request as cross-site.
  */
 final class HomePage {
     private static final String POLICY = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self';"
@@ -42,7 +42,9 @@ final class HomePage {
 
     private HomePage() {}
 
-    /** Names in it are those of a topology, which hold nothing that HTML knows. */
+    /**
+     * Renders the home page. Names need no HTML escaping, because a topology does not allow special characters in them.
+     */
     static Answer page(Gateway node, NodeStatus status) {
         StringBuilder rows = new StringBuilder();
         for (NodeStatus.Replica replica : status.replicas()) {

@@ -37,42 +37,46 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 
 /**
- * The requests of one connection, one after the other: while one is under way no more is read than has come already. An
- * answer that needs no body is given before the body has come; what comes of it then is thrown away.
+ * Processes the HTTP requests of one connection sequentially. While a request is in flight, the handler buffers what
+ * has already arrived but reads no further. A response that does not depend on the request body is sent without waiting
+ * for it, and the rest of that body is discarded.
  */
 final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     private static final FullHttpResponse CONTINUE =
             new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE, Unpooled.EMPTY_BUFFER);
 
-    /** The part before the path when a client takes the node for a proxy. */
+    /**
+     * Matches the scheme and authority of an absolute request URI, which a client sends when it treats the node as a
+     * proxy.
+     */
     private static final Pattern PROXIED = Pattern.compile("^https?://[^/?]*/?");
 
     private static final String NO_TOKEN =
             "This needs a token: Authorization: Bearer TOKEN. curl -L drops it at a redirect:"
                     + " use --location-trusted, or route=proxy.";
 
-    /** The weight by which a client says that it does not take a type. */
+    /** Matches the quality value {@code q=0}, with which an Accept header marks a media type as unacceptable. */
     private static final Pattern UNWANTED = Pattern.compile(";\\s*q=0(\\.0*)?\\s*(;|$)", Pattern.CASE_INSENSITIVE);
 
     private final Gateway node;
     private final ArrayDeque<HttpObject> waiting = new ArrayDeque<>();
     private ChannelHandlerContext ctx;
 
-    /** The next piece can be taken. */
+    /** True if the next queued part of a request may be processed. */
     private boolean open = true;
 
     private boolean taking;
 
-    /** Nothing more comes from there, but it may wait for an answer still. */
+    /** True once the client has shut down its output. It may still be waiting for a response. */
     private boolean halfClosed;
 
-    /** The node stops, and begins no more. */
+    /** True once the node is shutting down and starts no new requests. */
     private boolean dismissed;
 
-    /** The rest of the connection is one answer that has no end. */
+    /** True once the connection is dedicated to an endless event stream. */
     private boolean streams;
 
-    // Of the request under way; null between two.
+    // The state of the current request. The request and body are null between requests.
     private HttpRequest request;
     private Body body;
     private Runnable whenRead;
@@ -101,7 +105,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
 
     private void takeAll() {
         if (taking) {
-            return; // The taken request is answered already; the loop below goes on.
+            return; // Reentrant call after a request was answered synchronously; the outer loop continues.
         }
         taking = true;
         while (open && !waiting.isEmpty() && !isOver()) {
@@ -114,7 +118,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             ctx.close();
             return;
         }
-        // While a request is answered, too: a client that gives up closes the connection.
+        // Keep reading while a request executes, to notice when a client gives up and closes the connection.
         ctx.channel().config().setAutoRead((open || read && !answered) && waiting.isEmpty());
     }
 
@@ -150,7 +154,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
                 : cause instanceof TooLongHttpHeaderException
                         ? HttpResponseStatus.REQUEST_HEADER_FIELDS_TOO_LARGE
                         : HttpResponseStatus.BAD_REQUEST;
-        request = null; // Nothing of it can be relied on.
+        request = null; // No part of a malformed request can be trusted.
         write(Answer.line(status, "This HTTP request can't be read: " + cause.getMessage()), true);
     }
 
@@ -167,7 +171,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             checkHost(head);
             boolean isTxn = AdminRoutes.isTxn(head);
             KeyRequest ask = isTxn || AdminRoutes.isWatch(head) ? null : KeyRequest.of(head);
-            // A page that has made its own name point here has no token.
+            // A DNS rebinding attacker has no token, so any host name is accepted with a valid token.
             boolean hasToken = node.access().knows(token(head));
             CsrfGuard.check(head, isTls(), host -> hasToken || isNode(host), isTxn || ask != null && ask.changes());
             admit(head);
@@ -190,7 +194,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         }
     }
 
-    /** RFC 9112, 3.2. */
+    /** Validates the Host header as required by RFC 9112, section 3.2. */
     private static void checkHost(HttpRequest head) throws HttpException {
         int hosts = head.headers().getAll(HttpHeaderNames.HOST).size();
         if (hosts > 1 || hosts == 0 && head.protocolVersion().equals(HttpVersion.HTTP_1_1)) {
@@ -208,7 +212,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             new StatusEventStream(ctx, node).begin();
             return;
         }
-        Consumer<HttpException> refused = refusal -> // The connection counts as a watcher until it is closed.
+        Consumer<HttpException> refused = refusal -> // Close the connection on an error, because it occupies a watcher slot until it is closed.
                 answer(refusal.with(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE)
                         .answer(wantsJson()));
         try {
@@ -236,8 +240,9 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * A supervisor that restarts sick nodes asks without a token, by any name, and also when all connections are taken. A
-     * client that may have nothing else hears one word, and is closed.
+     * Serves a health check. Supervisors that restart unhealthy nodes may call it without a token, under any host name,
+     * and even at the connection limit. An unauthorized client gets no details, and its connection is closed, as is any
+     * connection over the limit.
      */
     private void health(HttpRequest head) throws HttpException {
         boolean known = node.access().roleOf(token(head)) != Access.Role.NOBODY;
@@ -276,7 +281,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         }
     }
 
-    /** Empty: none. */
+    /** Returns the request's bearer token, or an empty string if it has none. */
     private static String token(HttpRequest head) {
         String said = head.headers().get(HttpHeaderNames.AUTHORIZATION, "");
         return said.regionMatches(true, 0, "Bearer ", 0, 7) ? said.substring(7).strip() : "";
@@ -289,8 +294,9 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * Does it here, or sends the client to the node that leads the key's shard. Writes are sent on request only: many
-     * clients take an unfollowed redirect for success, or can't send their body again.
+     * Executes a key request through this node, or redirects the client to the leader of the key's shard. Writes are
+     * redirected only if the client asks for that, because many clients treat an unfollowed redirect as success or
+     * cannot resend their body.
      */
     private void placed(KeyRequest ask) {
         if (ask == null) {
@@ -298,7 +304,8 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         }
         ShardMap map = node.map();
         int shardId = Shards.of(ask.key(), map.shardGroups().length);
-        boolean moves = map.movingTo()[shardId] != ShardMap.NO_GROUP; // It is not known which of the two serves it.
+        // During a migration, it is unknown which of the two groups serves the shard.
+        boolean moves = map.movingTo()[shardId] != ShardMap.NO_GROUP;
         boolean redirects =
                 ask.redirects() && (ask.said().containsKey("route") || CsrfGuard.isOwnAddress(request, node.node()));
         CompletableFuture<Integer> leader = !redirects || moves || KeyHandler.isForHere(ask, node)
@@ -384,7 +391,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     }
 
     private void noRoom() {
-        body = null; // None is awaited, so a client that asked whether to send it may not do so.
+        body = null; // The body will not be read, and a client that expects 100 Continue might never send it.
         answer(HttpException.busy("Too many large requests are being processed.")
                 .answer(wantsJson()));
     }
@@ -420,8 +427,8 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             write(EventStream.retryLater(answer), true);
             return;
         }
-        // A client that waits for a "100 Continue" may send the body after another answer, or not: that can't be told
-        // apart.
+        // A client that expects "100 Continue" may or may not send its body after a different response. The body cannot
+        // be distinguished from the next request, so the connection must be closed.
         boolean unsure = !read && body == null && HttpUtil.is100ContinueExpected(request);
         write(answer, unsure || !HttpUtil.isKeepAlive(request) || isOver());
     }
@@ -440,11 +447,13 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         ByteBuf content = head ? Unpooled.EMPTY_BUFFER : Unpooled.wrappedBuffer(answer.body());
         FullHttpResponse response = new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, answer.status(), content);
         Answer.guard(response.headers().set(answer.headers()));
-        if (!answer.status().equals(HttpResponseStatus.NOT_MODIFIED)) { // A cache would take it for that of the value.
-            response.headers().setInt("Content-Length", answer.contentLength()); // ab knows it by these capitals only.
+        if (!answer.status().equals(HttpResponseStatus.NOT_MODIFIED)) {
+            // In a 304 response, a cache would take Content-Length for the length of the stored value.
+            // ApacheBench (ab) recognizes the header only with this capitalization.
+            response.headers().setInt("Content-Length", answer.contentLength());
         }
         boolean close = last || response.headers().contains(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE, true);
-        // Said in any case: clients of HTTP/1.0 go by it.
+        // Always send the Connection header, because HTTP/1.0 clients depend on it.
         response.headers()
                 .set(HttpHeaderNames.CONNECTION, close ? HttpHeaderValues.CLOSE : HttpHeaderValues.KEEP_ALIVE);
         answered = true;
@@ -459,7 +468,11 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         });
     }
 
-    /** @param largeBody null if the response contains its whole body */
+    /**
+     * Writes a response, streaming its large body in chunks if it has one.
+     *
+     * @param largeBody the body to stream, or null if the response already contains its whole body
+     */
     private ChannelFuture send(FullHttpResponse response, LargeJson largeBody) {
         if (largeBody == null) {
             return ctx.writeAndFlush(response);

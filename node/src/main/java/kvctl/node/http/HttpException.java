@@ -8,22 +8,29 @@ import java.util.TreeMap;
 import kvctl.client.KvException;
 import kvctl.client.RequestId;
 
-/** A request that is not done; the message is one line for a human. */
+/**
+ * A failure of an HTTP request, with the status and headers of the error response. The message is a single line meant
+ * for users.
+ */
 final class HttpException extends Exception {
     private static final long serialVersionUID = 1;
 
-    /** Names a write whose outcome is unknown, and the same in a request that repeats it. */
+    /**
+     * The header with the request id of a write whose outcome is unknown. A client can send the same header to retry
+     * the write safely.
+     */
     static final String REQUEST_ID = "Kvctl-Request-Id";
 
     /**
-     * The outcome of a write that has no id. Clients and proxies repeat many codes by themselves: 408, 425, 429, often all
-     * from 500 on, and Envoy 409.
+     * The status for a write whose outcome is unknown and for which the client supplied no id. It is 424 because
+     * clients and proxies automatically retry many other statuses: 408, 425, 429, often everything from 500 up, and in
+     * Envoy's case 409.
      */
     private static final HttpResponseStatus UNKNOWN = new HttpResponseStatus(424, "Unknown Outcome");
 
     private static final int RETRY_S = 1;
 
-    /** A message may quote part of the request, which can be megabytes long. */
+    /** The limit on the length of an error message, which may quote a part of the request that is megabytes long. */
     private static final int MAX_MESSAGE_CHARS = 2048;
 
     private final transient HttpResponseStatus status;
@@ -50,9 +57,10 @@ final class HttpException extends Exception {
     }
 
     /**
-     * Tells "it did not happen, try again" from "nobody knows".
+     * Converts a client failure to an HTTP error. The status distinguishes a request that had no effect and can be
+     * retried from one whose outcome is unknown.
      *
-     * @param named the client gave the write an id, so that it takes effect once however often it is repeated
+     * @param hasClientId whether the client supplied a request id, which makes retries of the write idempotent
      */
     static HttpException of(KvException failure, boolean named) {
         String message = failure.getMessage();
@@ -72,7 +80,8 @@ final class HttpException extends Exception {
         if (id == null) {
             return new HttpException(UNKNOWN, message);
         } else if (named) {
-            String plain = message.replace(" (request " + id + ")", ""); // The client knows it by another text.
+            // Omit the internal id, because the client knows the write by the id that it supplied.
+            String plain = message.replace(" (request " + id + ")", "");
             return new HttpException(
                     HttpResponseStatus.GATEWAY_TIMEOUT,
                     plain + " The same request with the same id takes effect only once.");
@@ -81,7 +90,7 @@ final class HttpException extends Exception {
         return new HttpException(UNKNOWN, message + how).with(REQUEST_ID, id);
     }
 
-    /** It did not happen, and may be tried again soon. */
+    /** Returns a 503 error, which means that the request had no effect and can be retried shortly. */
     static HttpException busy(String message) {
         return new HttpException(HttpResponseStatus.SERVICE_UNAVAILABLE, message)
                 .with(HttpHeaderNames.RETRY_AFTER, RETRY_S);

@@ -6,9 +6,9 @@ import io.netty.handler.codec.http.HttpRequestDecoder;
 import io.netty.handler.codec.http.HttpResponseEncoder;
 import kvctl.node.net.Gateway;
 
-/** Lets a connection speak HTTP/1.1. */
+/** Sets up the Netty pipeline of an HTTP/1.1 connection. */
 public final class HttpInitializer {
-    /** A value may stand in the first line, encoded. */
+    /** The limit on the request line. It is large because the line may contain a URL-encoded value. */
     private static final int FIRST_LINE_MAX_BYTES = 64 << 10;
 
     private static final int HEADERS_MAX_BYTES = 16 << 10;
@@ -17,7 +17,7 @@ public final class HttpInitializer {
 
     private HttpInitializer() {}
 
-    /** Adds the handlers at the end. */
+    /** Appends the HTTP codec and the request handler to a connection's pipeline. */
     public static void open(ChannelPipeline pipeline, Gateway node) {
         HttpDecoderConfig bounds = new HttpDecoderConfig()
                 .setMaxInitialLineLength(FIRST_LINE_MAX_BYTES)

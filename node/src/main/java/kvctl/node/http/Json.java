@@ -16,14 +16,15 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * Values in JSON: records and maps as objects, everything iterable as arrays. Bytes are a string if they are UTF-8, else
- * Base64 under a name that ends in {@code _base64}, as with the command line. Only the streaming part of the library is
- * used: the rest takes long to load, and all connections would wait for it.
+ * Serializes values to JSON: records and maps become objects, and iterables become arrays. A byte array is written as a
+ * string if it is valid UTF-8, and otherwise as Base64 in a field whose name ends in {@code _base64}, as in the CLI.
+ * Only Jackson's streaming API is used, because the rest of the library is slow to load and would stall all
+ * connections.
  */
 final class Json {
     private static final JsonFactory FACTORY = new JsonFactory();
 
-    /** A longer value is escaped while it is written. */
+    /** The largest value that is escaped in advance. A longer value is escaped in chunks while it is written. */
     private static final int MAX_INLINE_VALUE_BYTES = 4 << 10;
 
     private final JsonGenerator out;
@@ -60,7 +61,7 @@ final class Json {
             }
         });
         byte[] document = of(all);
-        int split = of(head).length - "\"}\n".length(); // Between the quotes of the empty placeholder.
+        int split = of(head).length - "\"}\n".length(); // Split between the quotes of the empty placeholder string.
         return new LargeJson(
                 Arrays.copyOf(document, split), value, isText, Arrays.copyOfRange(document, split, document.length));
     }

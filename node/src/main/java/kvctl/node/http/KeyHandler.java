@@ -21,16 +21,16 @@ import kvctl.protocol.Op;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Txn;
 
-/** Does what a {@link KeyRequest} asks for, and tells what came of it. */
+/** Executes a {@link KeyRequest} against the cluster and converts the result to an HTTP response. */
 final class KeyHandler {
     private static final String NO_MATCH = "%s has version %d, so nothing was changed.";
 
     private KeyHandler() {}
 
     /**
-     * Asks the cluster; fails with a {@link KvException}.
+     * Executes a key request. On an error, the future fails with a {@link KvException}.
      *
-     * @param ofTopology asks with the promises of the topology
+     * @param defaultClient a client with the topology's default read and acknowledgement modes
      */
     static CompletableFuture<Result> run(KeyRequest ask, KvClient ofTopology, Gateway node) {
         KvClient client = ofTopology;
@@ -60,8 +60,9 @@ final class KeyHandler {
     }
 
     /**
-     * Writes on the condition of one listed version, preferably the current one. A retry is refused as a different write unless it
-     * picks the same version as its first attempt, so after such a refusal the other versions are tried.
+     * Writes on the condition that the key has one of the expected versions, preferably the current one. A retry is
+     * rejected as a different write unless it picks the same version as its first attempt, so after such a rejection
+     * the other versions are tried.
      */
     private static CompletableFuture<Result> writeWithAnyVersion(KeyRequest ask, KvClient client, long current) {
         long first = ask.expected().contains(current) ? current : ask.expected().get(0);
@@ -77,7 +78,12 @@ final class KeyHandler {
         return result;
     }
 
-    /** A write that needs no transaction is none, so that it works beside nodes of older releases. Null: any version will do. */
+    /**
+     * Executes a write. A transaction is used only where necessary, so that plain writes also work with nodes of older
+     * releases.
+     *
+     * @param expectedVersion the version that the key must have, or null for an unconditional write
+     */
     private static CompletableFuture<Result> write(KeyRequest ask, KvClient client, Long expected) {
         RequestId id = ask.requestId(System.currentTimeMillis());
         boolean mustExist = expected != null && expected == Conditions.EXISTS;
@@ -102,7 +108,10 @@ final class KeyHandler {
         };
     }
 
-    /** A read that any replica may answer, and there is one here. */
+    /**
+     * Returns whether the request is a stale read, which any replica may serve, and this node has a replica of the
+     * key's shard.
+     */
     static boolean isForHere(KeyRequest ask, Gateway node) {
         Reads reads = ask.promises().reads();
         Freshness.Level level = reads == null ? node.topology().service().read() : reads.level();
@@ -110,10 +119,10 @@ final class KeyHandler {
     }
 
     /**
-     * The answer to a result.
+     * Converts the result of a key request to an HTTP response.
      *
-     * @param json otherwise the value as it is, or one line
-     * @param headers of the request
+     * @param json whether to respond with JSON instead of the raw value or a line of text
+     * @param headers the headers of the request
      */
     static Answer answer(KeyRequest ask, Result result, ShardMap map, boolean json, HttpHeaders headers)
             throws HttpException {
@@ -156,7 +165,7 @@ final class KeyHandler {
         return tagged ? answer.with(HttpHeaderNames.ETAG, tag) : answer;
     }
 
-    /** Adds the entry that an answer stands on. */
+    /** Adds the shard, group and log index on which a result is based to the fields of a JSON response. */
     static void addPlace(Map<String, Object> fields, Result result, ShardMap map) {
         ShardMap.Group group = map.group(result.groupId());
         fields.put("shard", result.shardId());

@@ -24,16 +24,17 @@ import kvctl.protocol.DurationText;
 import kvctl.protocol.Txn;
 
 /**
- * A request for one key, as the first line, the headers and perhaps the body say. Keys and values are bytes: what
- * stands in the line is decoded to exactly those that were encoded.
+ * An operation on a single key, parsed from the request line, the headers and possibly the body of an HTTP request.
+ * Keys and values are binary: percent-encoded bytes in the URL are decoded exactly, without any character set
+ * conversion.
  *
- * @param key null: it is in the body, which is a form
- * @param value null: the body is the value, or there is none
- * @param expected as {@link Conditions#ofWrite} tells them
- * @param redirects the client is sent to the node that leads; otherwise the asked one carries the request there
- * @param promises how it is to be read, or acknowledged
- * @param id what the client calls the write, so that it can repeat it; null: nothing
- * @param said the parameters all of this is from
+ * @param key the key, or null if it has yet to be read from a form in the body
+ * @param value the value, or null if the body is the value or the operation has none
+ * @param expectedVersions the precondition of a write, as returned by {@link Conditions#parseExpectedVersions}
+ * @param allowsRedirect whether the client is redirected to the leader; otherwise this node proxies the request
+ * @param consistency the requested read and acknowledgement modes
+ * @param id the idempotency key with which the client can retry the write, or null if there is none
+ * @param parameters the raw parameters from which the other components were parsed
  */
 record KeyRequest(
         Verb verb,
@@ -46,14 +47,20 @@ record KeyRequest(
         Map<String, String> said) {
     private static final String KEYS = "/v1/kv/";
 
-    /** An id as {@link HttpException} tells it, with the time in front. */
+    /**
+     * Matches a request id that a node generated and reported through an {@link HttpException}. Such an id starts with
+     * a timestamp.
+     */
     private static final Pattern TOLD = Pattern.compile("[0-9a-f]{11}-[0-9a-f]{1,16}-[1-9a-f][0-9a-f]{0,14}");
 
     private static final int MAX_PARAMETERS = 16;
     private static final List<String> PARAMETERS =
             List.of("key", "value", "route", "read", "ack", "request-id", "ttl", "by");
 
-    /** The operations on a key. Each has its name as a path, where the method tells nothing. */
+    /**
+     * The operations on a key. Each one is available at a path with its name, such as {@code /set}, where the HTTP
+     * method does not select the operation.
+     */
     enum Verb {
         GET,
         SET,
@@ -65,7 +72,7 @@ record KeyRequest(
 
         private final String path = "/" + name().toLowerCase(Locale.ROOT);
 
-        /** Null if the path is none of them. */
+        /** Returns the operation that is served at the given path, or null if there is none. */
         static Verb at(String path) {
             return Stream.of(values())
                     .filter(verb -> verb.path.equals(path))
@@ -82,7 +89,7 @@ record KeyRequest(
         }
     }
 
-    /** Null, each of them: as the topology says. */
+    /** The read and acknowledgement modes of a request. A null component means that the topology's default applies. */
     record Promises(Reads reads, Ack ack) {}
 
     boolean changes() {
@@ -90,10 +97,10 @@ record KeyRequest(
     }
 
     /**
-     * Reads the first line and the headers.
+     * Parses the request line and headers.
      *
-     * @return null if the path is none of a key
-     * @throws HttpException if it makes no sense
+     * @return the request, or null if the path is not that of a key operation
+     * @throws HttpException if the request is invalid
      */
     static KeyRequest of(HttpRequest request) throws HttpException {
         QueryStringDecoder line = new QueryStringDecoder(request.uri(), ISO_8859_1, true, MAX_PARAMETERS, true);
@@ -129,7 +136,10 @@ record KeyRequest(
         return of(verb, said, verb.writes() ? Conditions.ofWrite(request.headers(), verb) : List.of());
     }
 
-    /** The parameters of a request that takes only these; the header with its id is among them, if it may have one. */
+    /**
+     * Parses the query parameters of a request and rejects any that are not in {@code allowed}. If {@code request-id}
+     * is allowed, it may also come from a header.
+     */
     static Map<String, String> parameters(HttpRequest request, List<String> known) throws HttpException {
         Map<String, String> said = new TreeMap<>();
         try {
@@ -152,7 +162,7 @@ record KeyRequest(
         }
     }
 
-    /** A body is the whole value as it is: a part of one, or one that is packed, would take its place. */
+    /** Rejects a body that is partial or compressed, because it would be stored unchanged as the whole value. */
     static void checkBody(HttpHeaders headers) throws HttpException {
         if (headers.contains(HttpHeaderNames.CONTENT_RANGE)) {
             throw HttpException.bad(
@@ -263,16 +273,18 @@ record KeyRequest(
     }
 
     /**
-     * The same id for the cluster; null: none. One that an answer told is as it was, any other text stands for what this
-     * request does to its key.
+     * Converts the client's idempotency key to a {@link RequestId}, or returns null if there is none. An id that an
+     * earlier response reported is used unchanged. Any other text is hashed together with the key, and combined with a
+     * fingerprint of the operation.
      *
-     * @param epochMs now
+     * @param epochMs the current time
      */
     RequestId requestId(long epochMs) {
         if (id == null) {
             return null;
         }
-        // As released for what was released: a repeat may come after an update.
+        // The fingerprint of existing operations must stay the same across releases, because a retry may arrive after
+        // an upgrade.
         HashStream64 what = Hashing.xxh3_64()
                 .hashStream()
                 .putString(verb.name())
@@ -284,7 +296,7 @@ record KeyRequest(
         return requestId(id, key, what.getAsLong(), epochMs);
     }
 
-    /** The id of any write that goes where this key does. */
+    /** Converts an idempotency key to the request id of any write that is routed by the given key. */
     static RequestId requestId(String id, byte[] key, long what, long epochMs) {
         if (TOLD.matcher(id).matches()) {
             return RequestId.parse(id);
@@ -293,12 +305,12 @@ record KeyRequest(
                 Hashing.xxh3_64().hashStream().putString(id).putByteArray(key).getAsLong(), what, epochMs);
     }
 
-    /** The time to live in ms; 0: none was given. */
+    /** Returns the requested TTL in milliseconds, or 0 if none was given. */
     long ttlMs() {
         return said.containsKey("ttl") ? DurationText.parseSecondsMs(said.get("ttl")) : 0;
     }
 
-    /** The number that an increment adds; null if what was given is none. */
+    /** Returns the amount that an increment adds, or null if the {@code by} parameter is not an integer. */
     Long by() {
         return Txn.integer(said.getOrDefault("by", "1").getBytes(ISO_8859_1));
     }
@@ -316,9 +328,10 @@ record KeyRequest(
     }
 
     /**
-     * The same with what the body says.
+     * Returns this request completed with the form fields or the value in the body.
      *
-     * @param form the body is said to be a form. {@code curl -d} says so of a plain value, too
+     * @param hasFormContentType whether the body is declared to be a form, which {@code curl -d} also does for a plain
+     *     value
      */
     KeyRequest with(byte[] body, boolean form) throws HttpException {
         String text = form ? new String(body, ISO_8859_1) : "";
@@ -342,7 +355,7 @@ record KeyRequest(
         return new KeyRequest(verb, key, body, expected, redirects, promises, id, said);
     }
 
-    /** Whether a body is a form where it may be a value as well, which can hold the same characters. */
+    /** Guesses whether a body is a form rather than a plain value, which can contain the same characters. */
     private boolean isForm(String text) {
         String first = text.substring(0, Math.max(0, text.indexOf('=')));
         return first.equals("value") || PARAMETERS.contains(first) && (value != null || text.contains("&value="));
@@ -350,7 +363,7 @@ record KeyRequest(
 
     private KeyRequest withFields(String text) throws HttpException {
         Map<String, String> all = new TreeMap<>(said);
-        String encoded = text.replace("#", "%23"); // The decoder takes it for an address, which ends there.
+        String encoded = text.replace("#", "%23"); // The decoder treats the text as a URL, which would end at a '#'.
         try {
             add(new QueryStringDecoder(encoded, ISO_8859_1, false, MAX_PARAMETERS, true), all, PARAMETERS);
         } catch (IllegalArgumentException e) {
@@ -359,7 +372,7 @@ record KeyRequest(
         return of(verb, all, expected);
     }
 
-    /** The key for people. */
+    /** Returns the key in quotes for use in messages. */
     String shownKey() {
         return "'" + new String(key, UTF_8) + "'";
     }

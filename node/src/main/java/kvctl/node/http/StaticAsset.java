@@ -5,12 +5,12 @@ import java.io.InputStream;
 import java.io.UncheckedIOException;
 
 /**
- * A script or style sheet that draws the picture of a cluster, for every page that shows one.
+ * A script or style sheet of the cluster visualization, shared by all web pages that show it.
  *
- * @param contentType of text in UTF-8
+ * @param contentType the media type without a charset; the content is always UTF-8 text
  */
 public record StaticAsset(String contentType, byte[] bytes) {
-    /** Null if there is none of that name. */
+    /** Loads the asset with the given name from the class path, or returns null if there is none. */
     public static StaticAsset find(String name) {
         if (!name.matches("[a-z]+\\.(js|css)")) {
             return null;

@@ -12,8 +12,10 @@ import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
 
 /**
- * What this node sees, as server-sent events, until the client has gone: {@code map} when it changes, {@code faults} that are
- * in force here, the last {@code entries} of its logs, and ten times a second {@code sight}. A client that reads slowly gets fewer of them.
+ * Streams this node's view of the cluster as server-sent events until the client disconnects. The events {@code map}
+ * (the shard map), {@code faults} (the active faults on this node) and {@code entries} (the latest entries of its logs)
+ * are sent when they change, and {@code sight} (its diagnostics) ten times per second. A client that reads slowly
+ * receives fewer events.
  */
 final class StatusEventStream {
     private static final long EVERY_MS = 100;
@@ -28,7 +30,10 @@ final class StatusEventStream {
     private long known;
     private boolean asks;
 
-    /** A fault in words, and the rules that it is here, such as {@code cut 1>2}. */
+    /**
+     * The JSON form of an injected fault: its description and the rules that implement it on this node, such as
+     * {@code cut 1>2}.
+     */
     private record Fault(String id, String text, List<String> rules) {
         static Fault of(FaultStatus status) {
             List<String> rules = status.rules().stream()
@@ -43,7 +48,7 @@ final class StatusEventStream {
         this.node = node;
     }
 
-    /** The connection is for nothing else from here on. */
+    /** Starts the event stream. The connection cannot be used for other requests afterwards. */
     void begin() {
         EventStream.begin(ctx);
         Future<?> clock = ctx.executor().scheduleAtFixedRate(this::look, 0, EVERY_MS, TimeUnit.MILLISECONDS);
