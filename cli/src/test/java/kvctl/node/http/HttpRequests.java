@@ -17,11 +17,17 @@ import java.io.ByteArrayOutputStream;
 import java.util.Arrays;
 import java.util.HexFormat;
 
-/** What is understood of a connection's bytes before anything is done; for {@code kvctl.fuzz}, here to get at it. */
+/**
+ * Runs raw connection bytes through the HTTP request parser without executing any request. The fuzz tests in
+ * {@code kvctl.fuzz} use this class, which is in this package to reach the package-private parser.
+ */
 public final class HttpRequests {
     private HttpRequests() {}
 
-    /** Reads all requests; a key and a value that are understood are the same when they are asked for again. */
+    /**
+     * Parses all requests in the input, and checks that each parsed key and value survives being encoded in a URL and
+     * parsed again.
+     */
     public static void read(byte[] input) {
         EmbeddedChannel channel = new EmbeddedChannel(new HttpRequestDecoder());
         channel.writeInbound(Unpooled.copiedBuffer(input));

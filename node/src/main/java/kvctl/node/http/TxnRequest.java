@@ -23,9 +23,10 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Txn;
 
 /**
- * A transaction in JSON, and its answer. A field that is not known is refused: a misspelt condition would be none.
+ * A transaction parsed from the JSON body of an HTTP request. Unknown fields are rejected, because a misspelled
+ * condition would otherwise be silently ignored.
  *
- * @param id null if the client gave it none
+ * @param id the request id, or null if the client supplied none
  */
 record TxnRequest(Txn txn, RequestId id) {
     static final List<String> PARAMETERS = List.of("request-id");
@@ -33,7 +34,10 @@ record TxnRequest(Txn txn, RequestId id) {
     private static final String EXAMPLE = """
             {"if": [{"key": "{a}1", "version": 5}], "then": [{"op": "put", "key": "{a}2", "value": "x"}]}""";
 
-    /** The fields of one condition or write, each taken once. */
+    /**
+     * The JSON fields of one condition or write. Reading a field removes it, so that leftover fields can be reported as
+     * errors.
+     */
     private record Fields(String place, Map<String, String> left) {
         String text(String name) throws HttpException {
             String text = left.remove(name);
@@ -78,7 +82,11 @@ record TxnRequest(Txn txn, RequestId id) {
         T of(Fields fields) throws HttpException;
     }
 
-    /** @param id what the client calls it; null: nothing */
+    /**
+     * Parses a transaction from a request body.
+     *
+     * @param id the client's idempotency key, or null if there is none
+     */
     static TxnRequest of(byte[] body, String id, long epochMs) throws HttpException {
         Txn txn;
         try (JsonParser in = Json.parser(body)) {

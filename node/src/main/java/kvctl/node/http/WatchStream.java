@@ -21,20 +21,23 @@ import kvctl.node.net.Gateway;
 import kvctl.protocol.KeyEvent;
 
 /**
- * The changes of a key or a prefix as server-sent events, until the client has gone. Their ids are positions of the {@link Watch}, so
- * a client that connects again with {@code Last-Event-ID}, to any node, misses nothing.
+ * Streams the changes of a key or prefix as server-sent events until the client disconnects. The event ids are
+ * positions of the {@link Watch}, so a client that reconnects to any node with {@code Last-Event-ID} misses nothing.
  */
 final class WatchStream {
     private static final List<String> PARAMETERS = List.of("key", "prefix", "after");
 
-    /** A stream tells its position so often: the client's own would fall behind what nodes keep, and only a write finds a client gone. */
+    /**
+     * The interval at which the stream sends its current position. Otherwise the client's position could fall behind
+     * the history that nodes retain. The write also detects a disconnected client.
+     */
     private static final long POSITION_EVERY_S = 2;
 
     private final ChannelHandlerContext ctx;
     private final Watch watch;
     private final EventBudget.Account account;
 
-    /** The events that were taken from the watch and are not completely written yet. They have the same version. */
+    /** The events that were taken from the watch but are not completely written yet. They all have the same version. */
     private final ArrayDeque<KeyEvent> unwritten = new ArrayDeque<>();
 
     WatchStream(ChannelHandlerContext ctx, Gateway node, HttpRequest request) throws HttpException {
@@ -51,7 +54,11 @@ final class WatchStream {
         ctx.channel().closeFuture().addListener(done -> watch.close());
     }
 
-    /** @param refused takes the answer if the watch can't begin */
+    /**
+     * Starts the event stream once the watch is established.
+     *
+     * @param onRejected receives the error if the watch cannot be started
+     */
     void begin(Consumer<HttpException> refused) {
         watch.begun().whenComplete((begun, failure) -> {
             if (failure != null) {
@@ -68,7 +75,10 @@ final class WatchStream {
         });
     }
 
-    /** A browser stops connecting again only at a code of failure. */
+    /**
+     * Converts a failure to start the watch to an HTTP error. A position that cannot be resumed yields 410, because
+     * only an error status stops a browser from reconnecting.
+     */
     private static HttpException refusal(KvException failure) {
         return failure.code() == KvException.Code.CONFLICT
                 ? new HttpException(HttpResponseStatus.GONE, failure.getMessage())
@@ -81,7 +91,10 @@ final class WatchStream {
         }
     }
 
-    /** The next events are taken when these are written, so a client that reads slowly holds little. */
+    /**
+     * Fetches the next events from the watch. It is called only after the previous events have been written, so a slow
+     * client holds little memory.
+     */
     private void takeNext() {
         watch.nextAsync().whenComplete((events, failure) -> {
             if (failure != null) {
@@ -94,7 +107,7 @@ final class WatchStream {
         });
     }
 
-    /** Writes one event at a time. Only the last one of a version has the position as its id. */
+    /** Writes the pending events one at a time. Only the last event of a version carries the position as its id. */
     private void writeNext(String position) {
         KeyEvent event = unwritten.element();
         String id = unwritten.size() == 1 ? position : null;

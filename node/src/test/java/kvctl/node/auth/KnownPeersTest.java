@@ -11,6 +11,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests that {@link KnownPeers} recognizes wiped peers across restarts and tolerates a corrupt file. */
 class KnownPeersTest {
     @TempDir
     Path directory;
@@ -39,7 +40,9 @@ class KnownPeersTest {
         assertThat(known.hasReplaced(3, 6)).isFalse();
     }
 
-    /** Or a sound node would be kept out for good. */
+    /**
+     * A corrupt file must not cause a peer to be rejected, because a healthy node would then be locked out permanently.
+     */
     @Test
     void D5_aDamagedFileMakesNobodyAStranger() throws IOException {
         Path file = directory.resolve("peers");

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
 
+/** Tests that {@link RejectionLogLimiter} bounds both the log output and its own memory use. */
 final class RejectionLogLimiterTest {
     private final RejectionLogLimiter refusals = new RejectionLogLimiter();
     private final List<String> lines = new ArrayList<>();

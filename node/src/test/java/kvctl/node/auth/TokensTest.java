@@ -10,6 +10,7 @@ import kvctl.text.Tokens;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests how token files are parsed and which of their tokens are sent and accepted. */
 final class TokensTest {
     @Test
     void theFirstTokenIsShownAndAllAreAccepted() {

@@ -8,10 +8,11 @@ import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpVersion;
 import org.junit.jupiter.api.Test;
 
+/** Tests which browser requests {@link CsrfGuard} accepts and which it rejects. */
 final class CsrfGuardTest {
     private static final String BROWSER = "Mozilla/5.0 (X11; Linux x86_64) Firefox/140";
 
-    /** Null if it may come in. */
+    /** Returns the message with which a request with these headers is rejected, or null if it is accepted. */
     private static String refusal(HttpMethod method, boolean changes, String... headers) {
         HttpRequest request = new DefaultHttpRequest(HttpVersion.HTTP_1_1, method, "/");
         for (int i = 0; i < headers.length; i += 2) {

@@ -23,6 +23,7 @@ import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
 import org.junit.jupiter.api.Test;
 
+/** Tests the Prometheus output against a golden file, and the metrics that are derived from several nodes' statuses. */
 final class ExpositionTest {
     private static final Pattern SAMPLE =
             Pattern.compile("([a-z_]+?)(_bucket|_sum|_count)?(\\{([a-z_]+=\"[^\"\\\\]*\",?)+\\})? [0-9.E-]+");
@@ -37,7 +38,7 @@ final class ExpositionTest {
         return text(other(2, "follower", 1, List.of()));
     }
 
-    /** Another node's word about g1, whose log begins at 50 there. */
+    /** Creates the status of a node with one replica of group g1, whose log starts at index 50. */
     private static NodeStatus other(int id, String role, int leaderId, List<NodeStatus.Peer> peers) {
         NodeStatus.Replica replica = new NodeStatus.Replica(1, "g1", role, 7, leaderId, 99, 98, 100, 50, 0, 0, peers);
         return new NodeStatus(id, "n" + id, 1, 1, 1, 0, 0, STORE, List.of(replica), List.of());
@@ -124,7 +125,9 @@ final class ExpositionTest {
                 .copies(own.replicas().get(0));
     }
 
-    /** What the format asks for: each family once, introduced, together. */
+    /**
+     * The Prometheus format requires each metric family to appear once, with its header followed by all of its samples.
+     */
     @Test
     void everySampleBelongsToTheFamilyBeforeIt() {
         Set<String> families = new TreeSet<>();

@@ -8,6 +8,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import kvctl.protocol.KeyEvent;
 import org.junit.jupiter.api.Test;
 
+/** Tests how {@link EventBudget} shares events between clients and which client it disconnects when it is exceeded. */
 class EventBudgetTest {
     private static final int VALUE_BYTES = EventBudget.MAX_BYTES / 4;
 

@@ -33,7 +33,10 @@ import kvctl.protocol.Response;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A client's connection without a loop behind it, so that whatever it asks waits. */
+/**
+ * Tests a native protocol connection without a main loop behind it, so that the client's requests stay queued in the
+ * inbox.
+ */
 class InboundConnectionTest {
     private final Topology topology = Topology.defaults("test", 1, 1, 7101);
     private NodeIdentity self =

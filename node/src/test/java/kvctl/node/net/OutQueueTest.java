@@ -11,13 +11,17 @@ import java.util.concurrent.atomic.AtomicLong;
 import kvctl.protocol.BytesWriter;
 import org.junit.jupiter.api.Test;
 
+/** Tests that {@link OutQueue} writes a batch atomically and keeps its byte counters accurate. */
 class OutQueueTest {
     private static final int SIZE = 1 << 20;
 
     private final AtomicLong all = new AtomicLong();
     private final OutQueue queue = new OutQueue(all);
 
-    /** The event loop reads between two tasks, and a refusal that it answered there would stand inside a frame. */
+    /**
+     * The event loop reads input between tasks. If a write were split across tasks, a rejection sent at that point
+     * would land in the middle of a frame.
+     */
     @Test
     void A6_whatIsWrittenTogetherIsOneTaskOfTheEventLoop() throws Exception {
         DefaultEventLoop loop = new DefaultEventLoop();
@@ -37,7 +41,8 @@ class OutQueueTest {
             assertThat(loop.pendingTasks()).isEqualTo(1);
             assertThat(queue.bytes()).isEqualTo(SIZE);
             held.countDown();
-            await().until(() -> all.get() == 0); // The channel is not connected: that ends each write.
+            // The channel is not connected, so each write completes with a failure.
+            await().until(() -> all.get() == 0);
             assertThat(queue.bytes()).isZero();
         } finally {
             held.countDown();

@@ -27,6 +27,7 @@ import kvctl.raft.Members;
 import kvctl.raft.Message;
 import org.junit.jupiter.api.Test;
 
+/** Tests that {@link PeerCodec} round-trips every kind of message and rejects malformed input. */
 class PeerCodecTest {
     private static final long BIG = Long.MAX_VALUE;
 

@@ -45,7 +45,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The links of node 1 to a node 2 that this test plays. */
+/** Tests the outbound link from node 1 to node 2, which the test simulates with a server socket. */
 @Timeout(600)
 class PeersTest {
     private ServerSocket port;
@@ -130,7 +130,10 @@ class PeersTest {
         return socket;
     }
 
-    /** The next one that stays: the other side gives up a connection whose hello was answered late, and dials again. */
+    /**
+     * Accepts connections from node 1 until one completes its handshake. Node 1 abandons a connection whose hello is
+     * answered too late, and then reconnects.
+     */
     private Socket connected() throws Exception {
         while (true) {
             Socket socket = accepted(accept(2, "n2"));
@@ -162,7 +165,10 @@ class PeersTest {
         }
     }
 
-    /** A length that is too large would be waited for, and all that comes meanwhile be taken for its body. */
+    /**
+     * If a corrupt length went undetected and were too large, the receiver would wait for the rest of the frame and
+     * treat all later frames as its body.
+     */
     @Test
     void A6_whicheverBitOfALengthIsFlippedTheConnectionEndsAtOnce() throws Exception {
         byte[] frame;
@@ -195,7 +201,10 @@ class PeersTest {
         }
     }
 
-    /** It would find the entries that it can't read when it is back. */
+    /**
+     * A disconnected peer of an older release must still count as old, because it would find log entries that it cannot
+     * decode when it returns.
+     */
     @Test
     void aPeerThatIsGoneIsAsOldAsItWas() throws Exception {
         assertThat(peers.older(Hello.VERSION, false)).as("never seen").isNull();
@@ -214,7 +223,10 @@ class PeersTest {
         assertThat(peers.allNodesSupport(Hello.VERSION)).isTrue();
     }
 
-    /** A peer that was away when this node lost its disk may let it in before another one says that the cluster has begun. */
+    /**
+     * A peer that was down when this node lost its disk may accept the node before another peer reports that the
+     * cluster has already been bootstrapped.
+     */
     @Test
     void D19_aPeerThatLetsThisNodeInWithAnotherDiskBeginsNothingWithIt() throws Exception {
         HelloReply reply = new HelloReply.Accepted(Hello.VERSION, "test", 2, "n2", 5, topology.shardMap());
@@ -236,7 +248,7 @@ class PeersTest {
         }
     }
 
-    /** Its system may take all that is written, and nobody is there any more. */
+    /** The peer's operating system may keep accepting data even though the peer process no longer responds. */
     @Test
     void aPeerThatOwesAnAnswerForLongIsDialledAgain() throws Exception {
         try (Socket silent = connected()) {
@@ -286,7 +298,7 @@ class PeersTest {
                 peers.flush();
             }
             await().until(() -> peers.queuedBytes(2) > 0);
-            // One more that is in no queue yet.
+            // This message is buffered but has not been flushed to the send queue yet.
             peers.send(1, 2, vote(8));
             ask(new Request.InjectFault("f1", "", List.of(new Fault.Cut(1, 2)), 0, 1));
             peers.flush();
@@ -320,13 +332,13 @@ class PeersTest {
 
     @Test
     void A10_anAnswerThatIsCutOffIsNotWaitedFor() throws Exception {
-        Socket first = port.accept(); // its hello is never answered
+        Socket first = port.accept(); // The hello on this connection is never answered.
         ask(new Request.InjectFault("f1", "", List.of(new Fault.Cut(2, 1)), 0, 1));
         first.close();
         try (Socket socket = port.accept()) {
             assertThat(read(new DataInputStream(socket.getInputStream()))).isInstanceOf(Hello.class);
             await().until(() -> peers.isConnected(2));
-            // A node that answers all the same is not heard, and has to be met anew.
+            // If the peer replies despite the cut, the reply is ignored and the handshake must be repeated.
             write(socket, accept(2, "n2"));
             ask(new Request.HealFaults("f1"));
         }
@@ -342,7 +354,9 @@ class PeersTest {
                 assertThat(peers.queuedBytes(2)).isLessThan(Peers.LOG_QUEUE_BYTES + (2 << 20));
             }
             await().until(
-                            () -> { // The system takes some of it, sooner or later.
+                            () -> {
+                                // Keep sending, because the operating system eventually accepts some of the queued
+                                // data.
                                 peers.send(1, 2, append(200, 1 << 20));
                                 peers.flush();
                                 return peers.queuedBytes(2) >= Peers.LOG_QUEUE_BYTES;

@@ -13,7 +13,7 @@ import kvctl.node.loop.RealClock;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.Test;
 
-/** Tests how long an HTTP or RESP connection counts as stalled. */
+/** Tests how the node measures the time for which writes to an HTTP or RESP connection have been stalled. */
 class StallDetectionTest {
     @Test
     void partialWriteOfALargeReplyCountsAsProgress() {
