@@ -4,13 +4,19 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 
-/** Work for a second thread that is done by whoever needs the result, if that thread has not begun. */
+/**
+ * A task for the storage's background thread. If that thread has not started the task by the time its result is needed,
+ * the waiting thread runs the task itself.
+ */
 public final class BackgroundTask<T> extends FutureTask<T> {
     BackgroundTask(Callable<T> work) {
         super(work);
     }
 
-    /** Keeps a pending interrupt of the caller (HAZARDS D3). */
+    /**
+     * Returns the result, running the task on the calling thread if it has not started yet. Waits uninterruptibly and
+     * preserves the caller's interrupt status (HAZARDS D3).
+     */
     T await() {
         run();
         boolean interrupted = false;

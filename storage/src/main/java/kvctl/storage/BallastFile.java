@@ -6,13 +6,17 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
 /**
- * A file that only takes up space, and is given up when the disk is full: so that a node can still write its votes and
- * terms while it takes nothing else (HAZARDS D12). It is made anew when there is plenty again. Thread-safe.
+ * A file that reserves disk space and is deleted when the disk is almost full, so that the node can still persist votes
+ * and terms while it rejects all other writes (HAZARDS D12). The file is recreated once there is enough free space
+ * again. Thread-safe.
  */
 final class BallastFile {
     static final int BYTES = 4 << 20;
 
-    /** With less than this free, the file goes; it is made with at least sixteen times as much. */
+    /**
+     * The ballast file is deleted when free space drops below this value, and recreated when it exceeds sixteen times
+     * this value.
+     */
     private static final long NEEDED_BYTES = 2L * BYTES;
 
     private static final long PLENTY_BYTES = 16 * NEEDED_BYTES;
@@ -25,13 +29,18 @@ final class BallastFile {
         there = Files.exists(file);
     }
 
-    /** @param freeBytes what the disk can still take, the file not counted */
+    /**
+     * Deletes the ballast file if free space is low, or creates it if free space is ample.
+     *
+     * @param freeBytes the free disk space, excluding the space that the ballast file occupies
+     */
     synchronized void look(long freeBytes) {
         if (there ? freeBytes < NEEDED_BYTES : freeBytes > PLENTY_BYTES) {
             try {
                 change();
             } catch (IOException e) {
-                there = Files.exists(file); // Nothing rests on it: without it a full disk stops the node sooner.
+                // The ballast is best effort: without it, a full disk merely stops the node sooner.
+                there = Files.exists(file);
             }
         }
     }

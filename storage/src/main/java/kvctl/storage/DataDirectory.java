@@ -13,8 +13,9 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A node's directory, opened: {@code lock}, {@code promises}, {@code mark}, facts, and the engine, which may have its files in
- * {@code env}. What {@link Storage} needs in order to start.
+ * An open data directory of a node, with the resources that {@link Storage} needs to start: the directory lock, the
+ * hard state file ({@code promises}), the durability mark ({@code mark}), the node metadata and the storage engine. On
+ * disk, the engine's files are in {@code env} and the write-ahead log is in {@code journal}.
  */
 final class DataDirectory implements AutoCloseable {
     private final Deque<AutoCloseable> opened = new ArrayDeque<>();
@@ -30,7 +31,11 @@ final class DataDirectory implements AutoCloseable {
         void open(DataDirectory directory) throws IOException;
     }
 
-    /** @throws StorageException with one line for the user */
+    /**
+     * Opens or creates a data directory that stores the logs and tables on disk.
+     *
+     * @throws StorageException if the directory cannot be opened; the message is a single line for the user
+     */
     static DataDirectory open(Path dir, StorageConfig config, XodusFiles files) {
         Path env = dir.resolve("env");
         return open(dir, config, files, directory -> {
@@ -40,7 +45,8 @@ final class DataDirectory implements AutoCloseable {
             files.prepare();
             boolean holdsLogs = fence != null && fence.format() <= Format3.FORMAT;
             if (holdsLogs && files.lostEnd()) {
-                fence.forget(); // first: Xodus will shorten its log, and then it looks whole
+                // Must come first: Xodus is about to truncate its log, after which the loss is undetectable.
+                fence.forget();
             }
             XodusEngine engine = new XodusEngine(env, config, files);
             directory.engine = engine;
@@ -56,7 +62,9 @@ final class DataDirectory implements AutoCloseable {
         });
     }
 
-    /** With logs and tables in memory: each start begins with none. */
+    /**
+     * Opens or creates a data directory for in-memory storage, where the logs and tables are empty after every start.
+     */
     static DataDirectory openForgetful(Path dir, StorageConfig config, long maxBytes, DiskFaults faults) {
         return open(dir, config, faults, directory -> {
             directory.engine = new MemoryDisk(maxBytes, faults).engine();
@@ -71,7 +79,7 @@ final class DataDirectory implements AutoCloseable {
         });
     }
 
-    /** Waits for what it has begun, which can't be interrupted (HAZARDS D3). */
+    /** Shuts down the background thread and waits for its tasks, which must not be interrupted (HAZARDS D3). */
     private void endWorker() throws InterruptedException {
         worker.shutdown();
         worker.awaitTermination(1, TimeUnit.MINUTES);
@@ -84,8 +92,9 @@ final class DataDirectory implements AutoCloseable {
             directory.opened.push(DirectoryLock.take(dir, config.lockWaitMs()));
             directory.witness = new FileMetadataStore(dir, faults);
             directory.opened.push(directory.witness);
+            // Read before opening the engine, so that a newer format is not modified.
             directory.fence =
-                    HardStateFile.read(directory.witness); // before the engine: a newer format must not be touched
+                    HardStateFile.read(directory.witness);
             rest.open(directory);
             return directory;
         } catch (StorageException e) {
@@ -101,7 +110,7 @@ final class DataDirectory implements AutoCloseable {
         return new Storage.Disk(engine, segments, witness, worker);
     }
 
-    /** Null if unreadable. */
+    /** Returns the hard state file, or null if it is missing or unreadable. */
     HardStateFile fence() {
         return fence;
     }
@@ -121,7 +130,10 @@ final class DataDirectory implements AutoCloseable {
         sync(absolute.getParent());
     }
 
-    /** Or what was made in it may be missing after a power cut (HAZARDS D9). */
+    /**
+     * Fsyncs a directory. Without this, files created in the directory may be missing after a power failure (HAZARDS
+     * D9).
+     */
     static void sync(Path dir) throws IOException {
         try (FileChannel channel = FileChannel.open(dir, StandardOpenOption.READ)) {
             channel.force(true);
@@ -134,7 +146,7 @@ final class DataDirectory implements AutoCloseable {
             try {
                 opened.pop().close();
             } catch (Exception e) {
-                // What was promised is durable already, and a first failure is the one that is reported.
+                // Acknowledged writes are already durable, and only the first failure is reported.
             }
         }
     }

@@ -13,11 +13,14 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/** One process per directory (HAZARDS D15): an operating system's lock on the file {@code lock}, which names the owner. */
+/**
+ * Ensures that only one process uses a data directory (HAZARDS D15). It holds an operating system lock on the file
+ * {@code lock}, which contains the owner's process id.
+ */
 final class DirectoryLock implements AutoCloseable {
     /**
-     * Directories of this process. Asked before the file is opened: closing a second handle to a locked file would free
-     * the lock of the first (POSIX).
+     * The directories that this process has locked. The set is checked before the lock file is opened, because on POSIX
+     * systems closing a second handle to a locked file releases the lock held through the first.
      */
     private static final Set<Path> OWN = ConcurrentHashMap.newKeySet();
 
@@ -31,7 +34,11 @@ final class DirectoryLock implements AutoCloseable {
         this.channel = channel;
     }
 
-    /** @throws StorageException if somebody else still holds it after {@code waitMs} */
+    /**
+     * Locks the directory, waiting up to {@code waitMs} for the current owner to release it.
+     *
+     * @throws StorageException if the directory is still locked after {@code waitMs}
+     */
     static DirectoryLock take(Path directory, int waitMs) throws IOException {
         Path dir = directory.toRealPath();
         long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(waitMs);
@@ -95,7 +102,7 @@ final class DirectoryLock implements AutoCloseable {
         try {
             channel.close();
         } catch (IOException e) {
-            // The lock ends with the process at the latest.
+            // The lock is released when the process exits, at the latest.
         }
         OWN.remove(dir);
     }

@@ -3,33 +3,44 @@ package kvctl.storage;
 import java.io.IOException;
 
 /**
- * What stands between the storage and the operating system: asked before each call, and may throw in its place or take its
- * time. For tests, and for nodes whose disk is broken on purpose. Calls come from any thread.
+ * A fault injection hook between the storage and the operating system. The hook is invoked before each I/O operation
+ * and can fail or delay it. It is used by tests and by nodes with injected disk faults, and may be called from any
+ * thread.
  */
 @FunctionalInterface
 public interface DiskFaults {
-    /** A healthy disk. */
+    /** A hook that injects no faults. */
     DiskFaults NONE = call -> {};
 
     /**
-     * @param call {@code writeJournal} and {@code syncJournal}, {@code write} and {@code sync} of the tables, {@code
-     *     writePromises} and {@code syncPromises}, or a rarer one
+     * Runs before an I/O operation. An implementation may throw to fail the operation, or block to delay it.
+     *
+     * @param operation the name of the operation: {@code writeJournal} or {@code syncJournal} for the write-ahead log,
+     *     {@code write} or {@code sync} for the tables, {@code writePromises} or {@code syncPromises} for the hard
+     *     state and node metadata, or a less common name
      */
     void before(String call) throws IOException;
 
-    /** A call to the operating system. */
+    /** An I/O operation that the hook can intercept. */
     @FunctionalInterface
     interface Call {
         void run() throws IOException;
     }
 
-    /** Makes the call, or not; for those who must know what it does to the disk. */
+    /**
+     * Runs an I/O operation after calling {@link #beforeIo}. Implementations override this method to skip the operation
+     * or to observe its effect on the disk.
+     */
     default void around(String call, Call body) throws IOException {
         before(call);
         body.run();
     }
 
-    /** @param bytes that are free in truth; to be said instead */
+    /**
+     * Returns the free disk space that the storage should see, which lets an implementation simulate a full disk.
+     *
+     * @param actualBytes the real free disk space
+     */
     default long freeBytes(long bytes) {
         return bytes;
     }

@@ -1,15 +1,15 @@
 package kvctl.storage;
 
 /**
- * What logs and tables take, and what becomes of the garbage in it.
+ * Statistics on the space that a node's logs and tables occupy, and on garbage collection.
  *
- * @param lasts false: they are in memory, the next start finds nothing of them
- * @param bytes of everything, also of what is not in use any more
- * @param livePercent how much of that is in use, as the engine estimates; its cleaner gives back the rest by and by
- * @param cleanedBytes given back since the start
+ * @param durable true if the data is on disk; false if it is in memory and is lost on restart
+ * @param bytes the total size, including garbage
+ * @param livePercent the engine's estimate of the share that is live data; its cleaner gradually reclaims the rest
+ * @param cleanedBytes the space reclaimed since startup
  */
 public record DiskUsage(boolean lasts, long bytes, int livePercent, long cleanedBytes) {
-    /** Where they are, in one word. */
+    /** Returns where the data is stored: "disk" or "memory". */
     public String place() {
         return lasts ? "disk" : "memory";
     }

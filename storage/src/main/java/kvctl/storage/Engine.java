@@ -3,52 +3,59 @@ package kvctl.storage;
 import java.util.List;
 
 /**
- * Ordered byte rows in named tables: all that is asked of a storage library. One thread reads, another one may write at the
- * same time. An exception from any method leaves the engine unusable; the caller never retries (HAZARDS D8). Arrays passed in
- * or handed out are never changed by either side.
+ * The interface to the underlying storage library: named tables of byte-array rows, sorted by key. One thread reads
+ * while another may write concurrently. An exception from any method leaves the engine unusable, and the caller never
+ * retries (HAZARDS D8). Neither the engine nor the caller may modify an array after passing or receiving it.
  */
 interface Engine extends AutoCloseable {
-    /** @return the value or null */
+    /** Returns the value of the key, or null if the row does not exist. */
     byte[] get(String table, byte[] key);
 
-    /** @return bytes of the value, which is not read for that; -1 if there is none */
+    /** Returns the length of the key's value in bytes without reading the value, or -1 if the row does not exist. */
     int length(String table, byte[] key);
 
-    /** Visits rows from {@code from} on, inclusive. */
+    /** Visits the table's rows in key order, starting at {@code from} (inclusive). */
     void scan(String table, byte[] from, RowVisitor visitor);
 
-    /** Names of all tables, sorted. */
+    /** Returns the sorted names of all tables. */
     List<String> tables();
 
-    /** What is written later may not be seen before {@link #refresh}. */
+    /**
+     * Makes all completed writes visible to the reading thread. Later writes may stay invisible until the next call.
+     */
     void refresh();
 
-    /** An unchanging view of what was written, restricted to tables whose names begin with {@code prefix}. */
+    /**
+     * Opens an immutable view of the data written so far, restricted to tables whose names start with {@code prefix}.
+     */
     View view(String prefix);
 
-    /** Takes over the changes, all or none. Not durable before {@link #sync}; after a crash there are none without earlier ones. */
+    /**
+     * Writes a memtable atomically. The write is not durable until {@link #sync}. If a write survives a crash, so do
+     * all earlier writes.
+     */
     void write(Memtable changes);
 
-    /** Makes durable what was written. */
+    /** Makes all completed writes durable. */
     void sync();
 
-    /** About every second, by the thread that writes: sees to it that room which is no longer needed is given back. */
+    /** Lets the engine reclaim unused disk space. The writing thread calls this about once per second. */
     void maintain();
 
-    /** Something failed: nothing is written any more, by no thread (HAZARDS D8). */
+    /** Disables all further writes, on every thread, after a fatal storage failure (HAZARDS D8). */
     void abandon();
 
     DiskUsage usage();
 
-    /** Bytes that the disk can still take. */
+    /** Returns the free disk space in bytes. */
     long freeBytes();
 
     @Override
     void close();
 
-    /** Tables as they were when the view was opened. */
+    /** A read-only view of the tables as they were when the view was opened. */
     interface View extends AutoCloseable {
-        /** Sorted names of the tables. */
+        /** Returns the sorted names of the tables in this view. */
         List<String> tables();
 
         void scan(String table, byte[] from, RowVisitor visitor);

@@ -12,8 +12,12 @@ import java.nio.file.StandardCopyOption;
 import java.util.zip.CRC32C;
 
 /**
- * {@link MetadataStore} in files: {@code promises} with two slots, each u32 length, u32 CRC32C, content; {@code mark}, a mapped
- * record of u64 position, u32 of format 2 and their CRC32C; and one for each fact, replaced as a whole.
+ * A file-based {@link MetadataStore}. It uses these files:
+ * <ul>
+ * <li>{@code promises} has the two hard state slots, each consisting of a u32 length, a u32 CRC32C and the content.
+ * <li>{@code mark} is a memory-mapped record: a u64 position, a u32 that only format 2 uses, and the CRC32C of both.
+ * <li>Each named value has its own file, which is replaced atomically.
+ * </ul>
  */
 final class FileMetadataStore implements MetadataStore {
     static final int SLOT_BYTES = 128 << 10;
@@ -37,7 +41,7 @@ final class FileMetadataStore implements MetadataStore {
             file.setLength(2L * SLOT_BYTES);
             DataDirectory.sync(dir);
         }
-        file.getFD().sync(); // What a killed process wrote is acted upon.
+        file.getFD().sync(); // The node acts on what a killed process wrote, so that must be durable first.
         try (RandomAccessFile markFile =
                 new RandomAccessFile(dir.resolve("mark").toFile(), "rw")) {
             mark = markFile.getChannel().map(FileChannel.MapMode.READ_WRITE, 0, MARK_BYTES);
@@ -133,7 +137,7 @@ final class FileMetadataStore implements MetadataStore {
         try {
             file.close();
         } catch (IOException e) {
-            // Every write was synced already.
+            // Every write has already been synced.
         }
     }
 

@@ -10,11 +10,12 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 
 /**
- * {@link Segments} in a folder, named by their numbers. They are opened so that the system writes the data through and leaves
- * times and lengths for later ({@code O_DSYNC}); an interrupt does not disturb that (HAZARDS D3).
+ * Stores {@link WalSegments} as numbered files in a directory. The files are opened with {@code O_DSYNC}, so each write
+ * makes the data durable without waiting for metadata such as timestamps. Thread interrupts do not affect these writes
+ * (HAZARDS D3).
  */
 final class FileSegments implements Segments {
-    /** At the end of the name of a file that is being made. */
+    /** The file name suffix of a segment file that is still being allocated. */
     private static final String NEW = ".new";
 
     private final Path dir;
@@ -43,7 +44,10 @@ final class FileSegments implements Segments {
         return dir.resolve(Integer.toString(number));
     }
 
-    /** One that is missing is made anew and holds nothing; one that was cut short keeps the rest. */
+    /**
+     * Opens the segment file with the next number. A missing file is created empty, and a truncated file is extended to
+     * full size with its remaining content intact.
+     */
     private void open() throws IOException {
         Path path = path(files.size());
         if (!Files.exists(path)) {
@@ -66,7 +70,7 @@ final class FileSegments implements Segments {
             }
             faults.around("allocateJournal", () -> file.getFD().sync());
         } catch (IOException e) {
-            Files.deleteIfExists(half); // or it would keep the little room that is left
+            Files.deleteIfExists(half); // A partial file would use up the little space that is left.
             throw e;
         }
         Files.move(half, path, StandardCopyOption.ATOMIC_MOVE);
@@ -141,7 +145,8 @@ final class FileSegments implements Segments {
     public void clear() {
         close();
         try {
-            for (int number = files.size() - 1; number >= 0; number--) { // the last first: no gap may hide others
+            for (int number = files.size() - 1; number >= 0; number--) {
+                // Delete in reverse order, so that a crash leaves no gap in the numbers.
                 Files.delete(path(number));
             }
             files.clear();
@@ -157,7 +162,7 @@ final class FileSegments implements Segments {
             try {
                 file.close();
             } catch (IOException e) {
-                // Every write was durable already.
+                // Every write was already durable.
             }
         }
     }

@@ -9,8 +9,9 @@ import java.util.List;
 import jetbrains.exodus.log.LogUtil;
 
 /**
- * Directories of format 2, whose files of the log have no {@link Trailer}: the sums of full pages are in {@code NAME.sum} beside
- * each, and how far the log was synced is in {@code mark}, which a power cut may have left as it was long before.
+ * Upgrades the Xodus log files of a format 2 data directory, which have no {@link FileTrailer}. In format 2, the
+ * checksums of a file's full pages are in a separate file {@code NAME.sum}, and the synced length of the log is in
+ * {@code mark}, which can be very stale after a power failure.
  */
 final class Format2 {
     static final int FORMAT = 2;
@@ -30,9 +31,10 @@ final class Format2 {
     }
 
     /**
-     * Gives each file that lacks one its trailer. May be done again after a crash.
+     * Adds a trailer to every Xodus log file that does not have one. Can safely be repeated after a crash.
      *
-     * @param all the directory is of this format; false: only files that were put back from one, which are shorter
+     * @param allFiles true if the whole directory is in format 2; false to convert only files that were restored from a
+     *     format 2 directory, which are recognized by their shorter length
      */
     static void addTrailers(Path env, Path mark, boolean all) throws IOException {
         Format2 old = new Format2(env, Files.exists(mark) ? Files.readAllBytes(mark) : new byte[0]);
@@ -71,22 +73,27 @@ final class Format2 {
             file.setLength(XodusFiles.FILE_BYTES + Trailer.BYTES);
             int tailSum = Trailer.sum(bytes, tail, length - tail);
             trailer.write(file, length, tailSum);
-            trailer.write(file, length, tailSum); // A lone first one may be that of a sync which was cut short.
+            // Write it twice: recovery treats a lone first trailer as possibly belonging to an interrupted sync.
+            trailer.write(file, length, tailSum);
             file.getFD().sync();
         }
         Files.deleteIfExists(sums);
     }
 
-    /** Where the last file's log ends. Zeros behind it are what a power cut left of bytes that were never synced. */
+    /**
+     * Returns the offset at which the log ends in its last file. Trailing zeros are unsynced bytes that a power failure
+     * left behind.
+     */
     private int end(long address, byte[] bytes) {
         int marked = (int) Math.max(0, Math.min(bytes.length, markedEnd - address));
         int tail = marked - marked % PAGE_BYTES;
         if (address + marked == markedEnd && marked > tail && Trailer.sum(bytes, tail, marked - tail) != markedTail) {
-            return tail; // Damaged where it was promised: Xodus goes on with what is before it, which is then noticed.
+            // Synced data is corrupt. Xodus continues from the preceding page, and the loss is detected later.
+            return tail;
         }
         int end = bytes.length;
         while (end > 0 && bytes[end - 1] == 0) {
-            end--; // No commit of Xodus ends with one.
+            end--; // A Xodus commit never ends with a zero byte.
         }
         return end;
     }

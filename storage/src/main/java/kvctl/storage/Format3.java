@@ -7,9 +7,10 @@ import kvctl.raft.HardState;
 import kvctl.raft.Store.LogStart;
 
 /**
- * States of formats 2 and 3: beside its own tables, each group has its log in one, and its term, its vote and the log's start in
- * its row. A start takes them over into a journal. A crash in the middle of that loses nothing: it is done again from the
- * beginning, until the new identity is written.
+ * Upgrades a data directory from format 2 or 3 at startup by moving its Raft state into a write-ahead log. In those
+ * formats, each group's log is a table in the storage engine, and its term, vote and log start are in the group's
+ * metadata row. A crash during the upgrade loses nothing: the upgrade is repeated from the beginning until the new
+ * identity record has been written.
  */
 final class Format3 {
     static final int FORMAT = 3;
@@ -20,7 +21,10 @@ final class Format3 {
     private final Records records;
     private final HardStateFile fence;
 
-    /** Numbers in a group's row: term, vote, index and term of the log's start, generations of the state and of the log. */
+    /**
+     * The fields of each group's old metadata row, by group id: term, vote, log start index, log start term, state
+     * generation and log generation.
+     */
     private final Map<Integer, long[]> rows = new TreeMap<>();
 
     Format3(StateStore state, Records records, HardStateFile fence) {
@@ -29,7 +33,12 @@ final class Format3 {
         this.fence = fence;
     }
 
-    /** @param mark the new journal begins behind it */
+    /**
+     * Copies the logs and hard state of all groups into a new write-ahead log, then rewrites the metadata rows in the
+     * current format.
+     *
+     * @param mark the old durability mark; the new write-ahead log starts after this position
+     */
     void takeOver(Segments segments, long mark) {
         segments.clear();
         Journal journal = new Journal(segments, fence.incarnation(), Runnable::run);
@@ -54,8 +63,9 @@ final class Format3 {
     }
 
     /**
-     * Damaged entries that the state holds are left out with all before them. From the first other one on the log is cut, and the
-     * replica may have acknowledged what is gone (HAZARDS D5, D10).
+     * Copies one group's log into the write-ahead log. A corrupt entry that was already applied is skipped, along with
+     * all earlier entries. At the first corrupt entry that was not applied, the log is truncated and the replica is
+     * marked as recovering, because it may have acknowledged the lost entries (HAZARDS D5, D10).
      */
     private void takeOverLog(Journal journal, int groupId, long[] row) {
         byte[] applied = state.get(Storage.META, Records.groupKey(Storage.APPLIED, groupId));

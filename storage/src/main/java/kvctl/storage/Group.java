@@ -1,8 +1,11 @@
 package kvctl.storage;
 
-/** What the storage knows of one group without asking the disk. */
+/**
+ * The in-memory bookkeeping that {@link Storage} maintains for one Raft group: its log index, its applied and committed
+ * positions, and its tables.
+ */
 final class Group {
-    /** How the names of state machines' tables begin. */
+    /** The common prefix of the names of all state machine tables. */
     static final String TABLES = "table/";
 
     final int id;
@@ -11,13 +14,16 @@ final class Group {
     long lastApplied;
     long lastAppliedTerm;
 
-    /** Entries up to there are committed, and the journal says so. */
+    /** The highest index that the write-ahead log records as committed. */
     long committed;
 
-    /** Which set of tables is the state; another one may be staged beside it. */
+    /**
+     * The generation of the tables that hold the current state. An incoming snapshot is staged under a different
+     * generation.
+     */
     long stateGeneration;
 
-    /** The group's row differs from the one that was written. */
+    /** True if the group's metadata row has changed since it was last written. */
     boolean dirty;
 
     Group(int id) {
@@ -28,13 +34,15 @@ final class Group {
         return TABLES + id + "/" + generation + "/";
     }
 
-    /** Generation in the name of a state machine's table, or of a log of format 3; -1 if the name is none. */
+    /**
+     * Returns the generation in the name of a state machine table or of a format 3 log table, or -1 for any other name.
+     */
     static long generation(String table) {
         String[] parts = table.split("/", 4);
         return parts.length < 3 ? -1 : Long.parseLong(parts[2]);
     }
 
-    /** True if the table belongs to this group as it is now. */
+    /** Returns true if the table belongs to the current generation of the group. */
     static boolean live(String table, Group group) {
         return group != null && table.startsWith(group.tablePrefix(group.stateGeneration));
     }

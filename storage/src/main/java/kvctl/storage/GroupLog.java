@@ -11,23 +11,27 @@ import kvctl.raft.Invariant;
 import kvctl.raft.Store.LogStart;
 
 /**
- * What is known of a group's log in the {@link Journal}: where it ends, its terms, and in which segments it is. It begins behind
- * entries that the state holds durably, which is later or earlier than Raft's own log in memory does.
+ * An in-memory index of one group's Raft log within the {@link WriteAheadLog}: its last index, the terms of its
+ * entries, and the segments that contain them. The indexed log starts after entries that are durable in the state
+ * machine tables, which can be earlier or later than the start of Raft's own in-memory log.
  */
 final class GroupLog {
-    /** Entries before those that a start needs, for followers that are a little behind; bytes. */
+    /**
+     * The replay buffer is trimmed to this size by dropping applied entries. The applied entries that fit are retained
+     * for followers that lag slightly.
+     */
     private static final long KEPT_BYTES = 4 << 20;
 
-    /** Entries that follow each other, of one term and in one segment. */
+    /** A run of consecutive log entries that have the same term and are in the same segment. */
     private record Run(long term, long segment) {}
 
-    /** By the index of their first entry. */
+    /** The runs of log entries, keyed by the index of their first entry. */
     private final TreeMap<Long, Run> runs = new TreeMap<>();
 
     private LogStart start = LogStart.BEGINNING;
     private long lastIndex;
 
-    /** While the journal is read, and until Raft has got them; then null. */
+    /** The entries replayed from the write-ahead log, buffered until they are handed to Raft. Null afterwards. */
     private Deque<Entry> entries;
 
     private long bytes;
@@ -40,7 +44,10 @@ final class GroupLog {
         return lastIndex;
     }
 
-    /** Of an entry, or of the one before the first; -1 for others. */
+    /**
+     * Returns the term of the entry at {@code index}, or -1 if the index is neither in the log nor directly before its
+     * first entry.
+     */
     long term(long index) {
         if (index == start.index()) {
             return start.term();
@@ -50,17 +57,20 @@ final class GroupLog {
                 : runs.floorEntry(index).getValue().term();
     }
 
-    /** True if the entry is in the log, or is the one before the first. */
+    /** Returns true if an entry with the given index and term is in the log or directly precedes its first entry. */
     boolean holds(LogStart at) {
         return at.index() >= start.index() && term(at.index()) == at.term();
     }
 
-    /** True if the log can't go on behind this entry: it has another one there, or ends before. */
+    /**
+     * Returns true if the log cannot continue after the given entry, because it has a different term at that index or
+     * ends earlier.
+     */
     boolean conflicts(LogStart at) {
         return at.index() >= start.index() && !holds(at);
     }
 
-    /** The log is empty and begins behind {@code newStart}. */
+    /** Discards all entries and makes the log start after {@code newStart}. */
     void restart(LogStart newStart) {
         runs.clear();
         start = newStart;
@@ -69,7 +79,9 @@ final class GroupLog {
         bytes = 0;
     }
 
-    /** The state holds all entries up to there durably. */
+    /**
+     * Drops the entries up to {@code applied} from the index, now that they are durable in the state machine tables.
+     */
     void startAfter(long applied) {
         if (entries == null && applied > start.index() && applied <= lastIndex) {
             dropUpTo(applied);
@@ -85,7 +97,7 @@ final class GroupLog {
         }
     }
 
-    /** Takes the place of all entries from its index on. */
+    /** Appends an entry, replacing any existing entries at or after its index. */
     void append(Entry entry, long segment) {
         long index = entry.index();
         Invariant.check(index > start.index() && index <= lastIndex + 1, "entries leave a gap", index, lastIndex);
@@ -100,30 +112,37 @@ final class GroupLog {
         lastIndex = index;
     }
 
-    /** Writes entries once more, up to the last one, so that their first segments are not needed for them. */
+    /**
+     * Appends entries to the write-ahead log a second time, so that the old segments that contain them can be released.
+     * The entries must extend to the end of the group's log.
+     */
     void carryOn(int groupId, Collection<Entry> again, Journal journal) {
         for (Entry entry : again) {
             append(entry, journal.entry(groupId, term(entry.index() - 1), entry));
         }
     }
 
-    /** The segment of the first entry that the state does not hold durably; {@code none} if there is no such entry. */
+    /**
+     * Returns the segment of the first entry that is not yet durable in the state machine tables, or
+     * {@code defaultSegment} if there is no such entry.
+     */
     long firstSegment(long none) {
         return lastIndex == start.index()
                 ? none
                 : runs.floorEntry(start.index() + 1).getValue().segment();
     }
 
-    // ---- at the start
+    // ---- replay at startup
 
     /**
-     * An entry that was read. One that does not follow the log begins it anew: what was between is gone.
+     * Adds an entry that was replayed from the write-ahead log. If the entry does not connect to the log, the entries
+     * in between are lost and the log restarts at this entry.
      *
-     * @param applied the state has all up to there
+     * @param applied the last index that the state machine has applied
      */
     void read(long prevLogTerm, Entry entry, long segment, long applied) {
         if (holds(new LogStart(entry.index(), entry.term()))) {
-            return; // It was written once more, and so are those behind it.
+            return; // This entry is a rewritten duplicate, as are the entries that follow it.
         }
         LogStart before = new LogStart(entry.index() - 1, prevLogTerm);
         if (!holds(before)) {
@@ -143,12 +162,15 @@ final class GroupLog {
         }
     }
 
-    /** What was read and not yet taken. */
+    /** Returns the replayed entries that have not been handed to Raft yet. */
     Collection<Entry> entries() {
         return entries == null ? List.of() : List.copyOf(entries);
     }
 
-    /** What was read, once: Raft has it from then on. Null if that is so already. */
+    /**
+     * Returns the replayed entries and clears the buffer, because Raft owns them from now on. Returns null if they were
+     * already taken.
+     */
     List<Entry> takeEntries() {
         List<Entry> taken = entries == null ? null : List.copyOf(entries);
         entries = null;

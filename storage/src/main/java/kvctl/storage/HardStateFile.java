@@ -11,16 +11,20 @@ import java.util.TreeMap;
 import kvctl.raft.HardState;
 
 /**
- * The promises of a node as they stand outside the engine (HAZARDS D4): whose directory it is, and per group the term,
- * the vote and whether the replica is forgetful. Written to the two slots of a {@link MetadataStore} in turn.
+ * The Raft hard state of a node, stored outside the storage engine so that it survives loss or rollback of the node's
+ * other data (HAZARDS D4). It records the identity of the directory's owner and, for each group, the term, the vote and
+ * whether the replica is recovering from data loss. Writes alternate between the two slots of a {@link MetadataStore}.
  */
 final class HardStateFile {
     static final int FORMAT = 4;
 
-    /** Can still be read: {@link Format2}, {@link Format3}. */
+    /** The oldest on-disk format that can still be read; see {@link Format2Upgrader} and {@link Format3Upgrader}. */
     private static final int OLDEST = 2;
 
-    /** Written as soon as a replica has a number: versions that know of none can read the directory until then. */
+    /**
+     * The on-disk format that is used once any replica has a replica id. Until then, releases that do not support
+     * replica ids can still read the directory.
+     */
     static final int WITH_REPLICAS = 5;
 
     private final MetadataStore witness;
@@ -31,10 +35,10 @@ final class HardStateFile {
     private long incarnation;
 
     /**
-     * Latest promise of a group.
+     * The latest hard state of one replica, with its recovery flag and replica id.
      *
-     * @param forgetful acknowledged entries may be missing from the engine
-     * @param replica see {@link kvctl.raft.Store.Restored}
+     * @param recovering true if entries that the replica acknowledged may be missing from storage
+     * @param replicaId the replica id; see {@link kvctl.raft.Store.Restored}
      */
     record Promise(HardState hardState, boolean forgetful, long replica) {}
 
@@ -42,7 +46,7 @@ final class HardStateFile {
         this.witness = witness;
     }
 
-    /** @return null if neither slot is readable */
+    /** Reads the hard state from the newest readable slot. Returns null if neither slot is readable. */
     static HardStateFile read(MetadataStore witness) {
         HardStateFile newest = null;
         for (int slot = 0; slot < 2; slot++) {
@@ -62,7 +66,7 @@ final class HardStateFile {
         return fence;
     }
 
-    /** In which it was written. */
+    /** Returns the on-disk format version of this file. */
     int format() {
         return format;
     }
@@ -75,7 +79,7 @@ final class HardStateFile {
         return incarnation;
     }
 
-    /** @return null if the group never promised anything */
+    /** Returns the hard state record of a group, or null if none has been stored. */
     Promise promise(int groupId) {
         return promises.get(groupId);
     }
@@ -84,12 +88,15 @@ final class HardStateFile {
         return promises;
     }
 
-    /** Takes effect with {@link #write}. */
+    /** Updates a group's hard state and recovery flag in memory. The change becomes durable with {@link #write}. */
     void promise(int groupId, HardState hardState, boolean forgetful) {
         promises.put(groupId, new Promise(hardState, forgetful, replica(groupId)));
     }
 
-    /** The group's replica joins others, who will know it by this number; durable on return. */
+    /**
+     * Records a new replica that joins an existing group, whose members will identify it by {@code replicaId}. The
+     * change is durable on return.
+     */
     void join(int groupId, long replica) {
         format = WITH_REPLICAS;
         promises.put(groupId, new Promise(HardState.INITIAL, false, replica));
@@ -101,7 +108,7 @@ final class HardStateFile {
         return promise == null ? 0 : promise.replica();
     }
 
-    /** Everything in the directory is in the format of this version; durable on return. */
+    /** Records that the whole directory has been upgraded to the current format. The change is durable on return. */
     void upgrade() {
         if (format < FORMAT) {
             format = FORMAT;
@@ -109,18 +116,24 @@ final class HardStateFile {
         }
     }
 
-    /** Every replica may have forgotten something; durable on return. */
+    /**
+     * Marks every replica as recovering, because the node may have lost acknowledged data. The change is durable on
+     * return.
+     */
     void forget() {
         promises.replaceAll((groupId, promise) -> new Promise(promise.hardState(), true, promise.replica()));
         write();
     }
 
-    /** Takes effect with {@link #write}. */
+    /** Removes a group's record in memory. The change becomes durable with {@link #write}. */
     void remove(int groupId) {
         promises.remove(groupId);
     }
 
-    /** True if a replica that promised {@code a} can't only have promised {@code b}. */
+    /**
+     * Returns true if hard state {@code a} has a higher term than {@code b}, or the same term and a vote that {@code b}
+     * does not have.
+     */
     static boolean newer(HardState a, HardState b) {
         return a.currentTerm() > b.currentTerm()
                 || (a.currentTerm() == b.currentTerm()
@@ -128,15 +141,17 @@ final class HardStateFile {
                         && a.votedFor() != b.votedFor());
     }
 
-    /** Durable on return. */
+    /** Writes the hard state to both slots. It is durable on return. */
     void write() {
         write(false);
     }
 
     /**
-     * Durable on return, in both slots: one that is damaged takes nothing with it.
+     * Writes the hard state durably. It normally goes to both slots, so that nothing is lost if one slot becomes
+     * corrupt.
      *
-     * @param inJournal only terms and votes have changed, and the journal has them: one slot is enough
+     * @param isInWal true if only terms and votes have changed and the write-ahead log also has them, so that one slot
+     *     is enough
      */
     void write(boolean inJournal) {
         writeNext();
@@ -172,7 +187,11 @@ final class HardStateFile {
         witness.slot((int) (number & 1), bytes.toByteArray());
     }
 
-    /** @throws StorageException unless it is the format of this version */
+    /**
+     * Checks that this release can read the given on-disk format.
+     *
+     * @throws StorageException if the format is too new or too old
+     */
     static void checkFormat(int format, String where) {
         if (format > WITH_REPLICAS) {
             throw new StorageException(where + " was written in format " + format + ", but this release reads only up "

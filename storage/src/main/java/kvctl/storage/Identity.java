@@ -3,12 +3,12 @@ package kvctl.storage;
 import java.util.Objects;
 
 /**
- * Whose data a directory holds. Written when the directory is made and compared at every start, so that no node ever
- * speaks with another one's promises (HAZARDS R19, D11).
+ * Identifies the node that owns a data directory. The identity is written when the directory is created and verified at
+ * every startup, so that a node never uses another node's terms and votes (HAZARDS R19, D11).
  *
- * @param clusterId id of the cluster
- * @param nodeName free-form name of the node
- * @param nodeId id of the node, from 1
+ * @param clusterId the id of the cluster
+ * @param nodeName the free-form name of the node
+ * @param nodeId the id of the node, starting at 1
  */
 public record Identity(String clusterId, String nodeName, int nodeId) {
     public Identity {
@@ -16,7 +16,11 @@ public record Identity(String clusterId, String nodeName, int nodeId) {
         Objects.requireNonNull(nodeName);
     }
 
-    /** @throws StorageException if this, found in the place, is not the one expected there */
+    /**
+     * Checks that this identity, which was read from {@code location}, is the expected one.
+     *
+     * @throws StorageException if the data belongs to a different node or cluster
+     */
     void checkIs(Identity expected, String where) {
         if (!equals(expected)) {
             throw new StorageException(

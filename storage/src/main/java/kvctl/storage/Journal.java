@@ -19,31 +19,37 @@ import kvctl.raft.Invariant;
 import kvctl.raft.Store.LogStart;
 
 /**
- * The logs of all groups of a node, one behind the other in numbered segments. What a turn adds is written as one batch, and is
- * durable with that write. It is read at the start only.
+ * The write-ahead log (WAL) that all Raft groups of a node share, stored in numbered segments in the {@code journal}
+ * directory. The records of one event-loop iteration are written as one batch, which is durable when the write returns.
+ * The WAL is read at startup, and afterwards only by {@link #readEntries}.
  *
- * <p>One batch is under way at a time, so only the last one can be torn by a crash, and nobody was told of it. Each batch says
- * where the one before ended: what can't be read before that is damage (HAZARDS D10). A batch also holds its own position, and its
- * sum covers a number of this journal, so that nothing that is left in a file from earlier is taken for new.
+ * <p>Only one batch is in flight at a time, so a crash can tear only the last batch, which was never acknowledged. Each
+ * batch records where the previous one ended, and unreadable data before that position is corruption (HAZARDS D10). A
+ * batch also contains its own position, and its checksum includes a salt that is unique to this WAL, so stale data in a
+ * recycled file is never mistaken for new data.
  */
 public final class Journal {
-    /** Gets what is in a journal, in the order in which it was added. */
+    /** Receives the records of the write-ahead log during replay, in the order in which they were appended. */
     interface Reader {
         default void promise(int groupId, HardState hardState) {}
 
-        /** @param prevLogTerm term of the entry before it */
+        /**
+         * Receives a log entry of a group.
+         *
+         * @param prevLogTerm the term of the preceding entry
+         */
         default void entry(int groupId, long prevLogTerm, Entry entry, long segment) {}
 
-        /** The log holds this entry, or begins anew behind it. */
+        /** Receives a log start record: the group's log either contains this entry or restarts after it. */
         default void start(int groupId, LogStart start) {}
 
         default void forget(int groupId) {}
 
-        /** Here something is missing that was durable. */
+        /** Signals that data which was once durable is corrupt or missing at this point of the write-ahead log. */
         default void damage() {}
     }
 
-    /** Length, CRC32C, position, end of the batch before, first segment that was needed. */
+    /** The size of a batch header: length, CRC32C, position, end of the previous batch, and first needed segment. */
     private static final int HEADER_BYTES = 4 + 4 + 8 + 8 + 8;
 
     private static final VarHandle LONG = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
@@ -58,10 +64,13 @@ public final class Journal {
     private static final byte COMMAND = 5;
     private static final byte MEMBERS = 6;
 
-    /** A buffer that has grown beyond this for large entries is given up when none come any more. */
+    /** A batch buffer that has grown beyond this size for large entries is shrunk once batches are small again. */
     private static final int BUFFER_BYTES = 1 << 20;
 
-    /** Segments that stay though the state holds all of them: for followers that are a little behind at a start. */
+    /**
+     * The number of fully applied segments that are retained, so that slightly lagging followers can catch up after a
+     * restart.
+     */
     private static final int KEPT_SEGMENTS = 1;
 
     private final Segments files;
@@ -69,12 +78,15 @@ public final class Journal {
     private final long salt;
     private final CRC32C crc = new CRC32C();
 
-    /** Files by the numbers of their segments. */
+    /** Maps the number of each segment in use to the number of the file that stores it. */
     private final TreeMap<Long, Integer> segments = new TreeMap<>();
 
     private final Deque<Integer> free = new ArrayDeque<>();
 
-    /** Free when a batch has said that they are not needed: or, if the next one is torn, they would look like damage. */
+    /**
+     * Files of released segments. They can be reused only after a batch has recorded that they are no longer needed.
+     * Otherwise, if the next batch were torn, the missing segments would look like corruption.
+     */
     private final List<Integer> released = new ArrayList<>();
 
     private BackgroundTask<Integer> spare;
@@ -87,8 +99,10 @@ public final class Journal {
     private boolean sealed = true;
 
     /**
-     * @param salt that no other journal has
-     * @param worker makes files before they are used
+     * Creates a write-ahead log on the given segment files.
+     *
+     * @param salt a checksum salt that no other write-ahead log uses
+     * @param worker the executor that preallocates segment files
      */
     public Journal(Segments files, long salt, Executor worker) {
         this.files = files;
@@ -99,10 +113,10 @@ public final class Journal {
     // ---- reading
 
     /**
-     * Reads everything; to be called once, first.
+     * Replays the whole write-ahead log to the listener. Must be called once, before any other operation.
      *
-     * @param after a new journal begins behind this position
-     * @return false if something is missing that was durable and that the state may need
+     * @param minPosition if there are no records, the new log starts after this position
+     * @return false if data that was durable, and that the state machines may need, is missing
      */
     boolean read(Reader reader, long after) {
         byte[] bytes = new byte[files.count() == 0 ? 0 : files.bytes()];
@@ -123,7 +137,12 @@ public final class Journal {
         return segments.firstKey() <= needed && damagedUpTo <= needed * files.bytes();
     }
 
-    /** @param bytes of a file, to read into @return up to where something is missing; 0 if nothing is */
+    /**
+     * Passes the records of all segments to the listener.
+     *
+     * @param bytes a read buffer of the size of one segment
+     * @return the position at which the last corrupt or missing range ends, or 0 if there is none
+     */
     private long replay(Reader reader, byte[] bytes) {
         long damagedUpTo = 0;
         end = segments.firstKey() * files.bytes();
@@ -148,9 +167,10 @@ public final class Journal {
     }
 
     /**
-     * Entries of a group from an index on that are in the journal already, read again.
+     * Reads a group's entries, starting at index {@code from}, back from the write-ahead log.
      *
-     * @throws StorageException if something was damaged since: what is behind it must not be taken for the end
+     * @throws StorageException if the log was corrupted after startup, because the corruption must not be mistaken for
+     *     the end of the log
      */
     List<Entry> entries(int groupId, long from) {
         GroupLog log = new GroupLog();
@@ -171,17 +191,17 @@ public final class Journal {
     }
 
     /**
-     * Where the first sound batch begins; -1 if there is none.
+     * Returns the offset of the first valid batch at or after {@code from}, or -1 if there is none.
      *
-     * @param limit where it ends at the latest
-     * @param number of the segment; 0: of any
+     * @param limit the offset by which the batch must end
+     * @param number the segment that the batch must belong to, or 0 for any segment
      */
     private int find(byte[] bytes, int from, int limit, long number) {
         int at = from;
         while (at <= limit - HEADER_BYTES) {
             long position = position(bytes, at);
             if (position == 0 && (long) LONG.get(bytes, at + 16) == 0) {
-                // No position that begins in between can be other than 0.
+                // Skip the zeros: a position field that starts in this range would be 0, which is invalid.
                 at = Math.max(at + 9, behindZeros(bytes, at + 24, limit) - 15);
             } else if (isOf(position, number, at) && isSound(bytes, at, limit)) {
                 return at;
@@ -192,7 +212,10 @@ public final class Journal {
         return -1;
     }
 
-    /** Most of a segment was never written to, and a start should not look at it byte by byte. */
+    /**
+     * Skips whole blocks of zeros and returns the offset after them. Most of a segment may be unwritten, and startup
+     * should not scan it byte by byte.
+     */
     private static int behindZeros(byte[] bytes, int from, int limit) {
         int at = from;
         while (at <= limit - ZEROS.length && Arrays.equals(bytes, at, at + ZEROS.length, ZEROS, 0, ZEROS.length)) {
@@ -255,7 +278,10 @@ public final class Journal {
 
     // ---- writing
 
-    /** @param task adds what must be known when earlier segments are gone */
+    /**
+     * Sets the task that appends the preamble of each segment: the records that must survive when earlier segments are
+     * released.
+     */
     void head(Runnable task) {
         head = task;
     }
@@ -264,17 +290,22 @@ public final class Journal {
         record(PROMISE, groupId, 12).putLong(hardState.currentTerm()).putInt(hardState.votedFor());
     }
 
-    /** The group's log holds this entry, or begins anew behind it. */
+    /** Appends a log start record, which says that the group's log either contains this entry or restarts after it. */
     void start(int groupId, LogStart start) {
         record(START, groupId, 16).putLong(start.index()).putLong(start.term());
     }
 
-    /** Nothing that was added for the group before counts any more. */
+    /** Appends a record that invalidates all earlier records of the group. */
     void forget(int groupId) {
         record(FORGET, groupId, 0);
     }
 
-    /** The entry takes the place of all from its index on, unless it is there already. @return the segment that it is in */
+    /**
+     * Appends a log entry. On replay, it replaces all entries at or after its index, unless the log already contains
+     * it.
+     *
+     * @return the number of the segment that contains the entry
+     */
     long entry(int groupId, long prevLogTerm, Entry entry) {
         byte[] command = entry.command();
         record(record(entry.kind()), groupId, 28 + command.length)
@@ -311,14 +342,14 @@ public final class Journal {
         return batch.put(kind).putInt(groupId);
     }
 
-    /** What is added from now on is in a new segment. */
+    /** Writes the pending batch and starts a new segment for all further records. */
     void next() {
         write();
         begin(segment + 1);
         head.run();
     }
 
-    /** Writes what was added since the last time; durable on return. */
+    /** Writes the records appended since the last write as one batch, which is durable on return. */
     void write() {
         if (batch.position() > HEADER_BYTES) {
             writeBatch();
@@ -326,7 +357,10 @@ public final class Journal {
         }
     }
 
-    /** Says behind the last batch that it was durable, or its loss could not be told from a torn one. */
+    /**
+     * Writes an empty batch to prove that the previous batch was durable. Without it, corruption of that batch would be
+     * indistinguishable from a torn write.
+     */
     void seal() {
         if (!sealed && offset + HEADER_BYTES <= files.bytes()) {
             writeBatch();
@@ -367,14 +401,14 @@ public final class Journal {
             try {
                 return made.await();
             } catch (StorageException e) {
-                // There may be room by now.
+                // Preallocation failed. Retry below, because space may have been freed since.
             }
         }
         return files.add();
     }
 
     private void prepareIfNone() {
-        if (free.isEmpty() && files.hasRoom()) { // Otherwise the state will give up one before it is needed.
+        if (free.isEmpty() && files.hasRoom()) { // If space is low, rely on a checkpoint to release a file in time.
             spare = spare == null ? new BackgroundTask<>(files::add) : spare;
             worker.execute(spare);
         }
@@ -384,26 +418,29 @@ public final class Journal {
         return segment * files.bytes() + offset;
     }
 
-    /** Up to there it is durable. */
+    /** Returns the position up to which the write-ahead log is durable. */
     long end() {
         return end;
     }
 
-    /** In which the next record will be. */
+    /** Returns the number of the segment to which records are being appended. */
     long segment() {
         return segment;
     }
 
-    /** Segments in use, also those that are only kept. */
+    /** Returns the number of segments in use, including those retained only for lagging followers. */
     int size() {
         return segments.size();
     }
 
-    /** The state holds everything before this segment, durably. */
+    /**
+     * Releases old segments for reuse, given that all entries before segment {@code firstNeeded} are durable in the
+     * state machine tables.
+     */
     void release(long firstNeeded) {
         needed = Math.max(needed, firstNeeded);
         if (segments.firstKey() < needed - KEPT_SEGMENTS) {
-            head.run(); // It may have changed since this segment was begun.
+            head.run(); // The preamble may have changed since the current segment was started.
         }
         while (segments.firstKey() < needed - KEPT_SEGMENTS) {
             released.add(segments.pollFirstEntry().getValue());
@@ -413,7 +450,7 @@ public final class Journal {
         }
     }
 
-    /** Bytes that it takes on the disk. */
+    /** Returns the disk space that the segment files occupy, in bytes. */
     long bytes() {
         return (long) files.count() * files.bytes();
     }

@@ -47,7 +47,7 @@ public final class SpillingEnvironment extends EnvironmentImpl {
 
     @Override
     protected StoreImpl createStore(String name, TreeMetaInfo metaInfo) {
-        // The B+trees hold only a few rows per group and per file.
+        // Only Patricia trees spill. The B+trees hold just a few rows per group and per file.
         return metaInfo.isKeyPrefixing() ? new SpillingStore(name, metaInfo) : super.createStore(name, metaInfo);
     }
 
@@ -82,7 +82,8 @@ public final class SpillingEnvironment extends EnvironmentImpl {
             ITree saved = save(txn.getMutableTree(store));
             txn.removeTreeMutable(store);
             txn.clearImmutableTrees();
-            // The transaction opens its new mutable tree through the store that it is given.
+            // The transaction opens its new mutable tree through the store passed here, so this store returns the saved
+            // tree.
             txn.getMutableTree(new StoreImpl(this, store.getName(), store.getMetaInfo()) {
                 @Override
                 ITree openImmutableTree(MetaTreeImpl metaTree) {
@@ -130,7 +131,10 @@ public final class SpillingEnvironment extends EnvironmentImpl {
             return changed;
         }
 
-        /** A flush writes rows in key order, so a spill costs only one more copy of the path to the current row. */
+        /**
+         * Counts one modified row and spills at the threshold. A flush writes rows in key order, so a spill costs only
+         * one more copy of the path to the current row.
+         */
         private void afterRow(Transaction txn) {
             if (recordChanges(this, 1)) {
                 spill((ReadWriteTransaction) txn);
