@@ -10,9 +10,16 @@ import kvctl.raft.Invariant;
 import kvctl.raft.Store.LogStart;
 import kvctl.raft.Store.Save;
 
-/** The logs of all groups in the {@link Journal}, which is kept short: by what the states hold, and by writing entries again. */
+/**
+ * Manages the Raft logs of all groups in the shared {@link WriteAheadLog} (WAL). It bounds the size of the WAL by
+ * releasing segments whose entries are durable in the state machine tables, and by rewriting unapplied entries that pin
+ * old segments.
+ */
 final class LogManager {
-    /** Beyond this many segments the loop waits for the states, and entries that wait for a majority are written again. */
+    /**
+     * When the WAL has more segments than this, the event loop blocks until the tables are flushed, and old entries
+     * that are still waiting for a majority are rewritten.
+     */
     private static final int MOST_SEGMENTS = 6;
 
     private final Journal journal;
@@ -20,10 +27,10 @@ final class LogManager {
     private final StateStore state;
     private final HardStateFile fence;
 
-    /** All that there are, also later. */
+    /** A live view of all groups, including those that are added later. */
     private final Collection<Group> groups;
 
-    /** The segment in which the states were last sent on their way to the disk. */
+    /** The WAL segment that was current when a segment roll last triggered a flush of the tables. */
     private long shortenedIn;
 
     LogManager(
@@ -37,7 +44,7 @@ final class LogManager {
         state.checkpoint(this::checkpoint);
     }
 
-    // ---- what is added
+    // ---- appending
 
     void promise(int groupId, HardState hardState) {
         journal.promise(groupId, hardState);
@@ -60,8 +67,9 @@ final class LogManager {
     }
 
     /**
-     * Notes that all applied entries are committed: a start applies them without a leader, and a leader that contradicts them is
-     * found out (HAZARDS D20). Versions that don't look for this read a log's start that the log holds.
+     * Records in the WAL that all applied entries are committed. This lets a restarted node apply them without a leader
+     * and detect a leader that contradicts them (HAZARDS D20). The commit index is encoded as a log start record, which
+     * older releases ignore because the log contains that entry.
      */
     private void tellCommitted(Group group) {
         if (group.lastApplied > group.committed) {
@@ -74,17 +82,23 @@ final class LogManager {
         journal.forget(groupId);
     }
 
-    /** Makes durable what was added. */
+    /** Makes all appended records durable. */
     void write() {
         journal.write();
     }
 
-    /** Last: a crash before it must not hide that a start found something missing. */
+    /**
+     * Stores the WAL's durable position as the durability mark. This must be the last step, so that a crash cannot hide
+     * data loss that was detected at startup.
+     */
     void mark() {
         witness.mark(journal.end());
     }
 
-    /** Nothing was added for a while. */
+    /**
+     * Records the commit indexes, seals the last batch and updates the durability mark. Periodic maintenance calls
+     * this, so that it also happens when nothing is being appended.
+     */
     void rest() {
         groups.forEach(this::tellCommitted);
         write();
@@ -92,20 +106,23 @@ final class LogManager {
         mark();
     }
 
-    /** Of a group, from the log's start on. */
+    /** Returns all entries of a group after its log start. */
     List<Entry> entries(Group group) {
         List<Entry> read = group.log.takeEntries();
         return read == null ? journal.entries(group.id, group.log.start().index() + 1) : read;
     }
 
-    /** On the disk. */
+    /** Returns the disk space that the WAL occupies, in bytes. */
     long bytes() {
         return journal.bytes();
     }
 
-    // ---- what goes
+    // ---- releasing segments
 
-    /** So what a start has to read, and the memory that it takes, are bounded. Outside of transactions. */
+    /**
+     * Flushes the tables once per new WAL segment, so that old segments can be released. This bounds the data that
+     * startup has to replay and the memory that replay needs. Must be called outside a transaction.
+     */
     void keepShort() {
         if (journal.segment() != shortenedIn) {
             shortenedIn = journal.segment();
@@ -117,7 +134,11 @@ final class LogManager {
         }
     }
 
-    /** The states are on their way to the disk. @return what to do when they are there */
+    /**
+     * Captures each group's applied index when a flush of the tables starts.
+     *
+     * @return the task that releases old WAL segments once the flush is durable
+     */
     private Runnable checkpoint() {
         Map<Group, Long> applied = new HashMap<>();
         groups.forEach(group -> applied.put(group, group.lastApplied));
@@ -140,7 +161,10 @@ final class LogManager {
         return needed;
     }
 
-    /** Entries that wait for a majority keep their segment and all after it; so they are written again. */
+    /**
+     * Rewrites a group's unapplied entries if they are in an old segment. Entries that wait for a majority would
+     * otherwise pin their segment and all later ones.
+     */
     private void carryOn(Group group) {
         long applied = group.log.start().index();
         if (applied == group.lastApplied
@@ -149,7 +173,7 @@ final class LogManager {
         }
     }
 
-    /** What must be known of all groups when the first segments are gone. */
+    /** Appends the hard state and log start of every group, which must survive when earlier segments are released. */
     private void addHead() {
         fence.promises().forEach((groupId, promise) -> journal.promise(groupId, promise.hardState()));
         for (Group group : groups) {

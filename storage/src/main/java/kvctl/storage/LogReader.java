@@ -4,7 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 import kvctl.raft.Entry;
 
-/** Reads a log from its rows in order, and finds out where it is damaged. */
+/**
+ * Reads a Raft log of format 2 or 3 from the rows of its table, in index order, and locates corrupt or missing entries.
+ */
 final class LogReader implements RowVisitor {
     private final Records records;
     private final long start;
@@ -15,8 +17,10 @@ final class LogReader implements RowVisitor {
     private long damagedAt;
 
     /**
+     * Creates a reader for the log of one group.
+     *
      * @param start rows up to this index are no longer part of the log
-     * @param lastApplied entries up to this index are in the state
+     * @param lastApplied entries up to this index have been applied to the state machine
      */
     LogReader(Records records, long start, long lastApplied) {
         this.records = records;
@@ -44,7 +48,7 @@ final class LogReader implements RowVisitor {
         return true;
     }
 
-    /** Entries from..to are damaged or missing. */
+    /** Records that the entries {@code from} to {@code to} (inclusive) are corrupt or missing. */
     private void note(long from, long to) {
         if (from <= lastApplied) {
             damagedApplied = true;
@@ -55,17 +59,20 @@ final class LogReader implements RowVisitor {
         }
     }
 
-    /** An entry that the state already holds is damaged. */
+    /** Returns true if an entry that has already been applied is corrupt or missing. */
     boolean damagedApplied() {
         return damagedApplied;
     }
 
-    /** First damaged entry that the state does not hold; 0 if there is none. */
+    /** Returns the index of the first corrupt or missing entry that has not been applied, or 0 if there is none. */
     long damagedAt() {
         return damagedAt;
     }
 
-    /** The entries that follow the start, or the state where {@link #damagedApplied}, up to the first damage. */
+    /**
+     * Returns the entries up to the first corrupt unapplied entry. They follow the log start, or the last applied entry
+     * if {@link #hasCorruptAppliedEntry} is true.
+     */
     List<Entry> entries() {
         if (damagedApplied) {
             entries.removeIf(entry -> entry.index() <= lastApplied);

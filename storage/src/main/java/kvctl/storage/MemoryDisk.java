@@ -14,9 +14,10 @@ import java.util.function.LongUnaryOperator;
 import java.util.random.RandomGenerator;
 
 /**
- * A disk in memory that can lose power, forget and fail on purpose; what {@link Storage#inMemory} runs on. Has no
- * threads, clock or randomness, so a simulation that uses it is deterministic. Survives its storage: crash it, then
- * open a new storage on it. Nodes without a disk keep their tables on one, too ({@link Storage#openForgetful}).
+ * A simulated in-memory disk that can inject power failures, lost writes and I/O errors; {@link Storage#openSimulated}
+ * runs on it. It uses no threads, clock or randomness of its own, so simulations are deterministic. The disk outlives
+ * its storage: to simulate a restart, crash the disk and open a new storage on it. Nodes with in-memory storage also
+ * store their tables on one ({@link Storage#openVolatile}).
  */
 public final class MemoryDisk {
     private final NavigableMap<String, NavigableMap<byte[], byte[]>> tables = new TreeMap<>();
@@ -24,7 +25,7 @@ public final class MemoryDisk {
     private final MemoryWitness witness = new MemoryWitness();
     private final List<MemoryView> views = new ArrayList<>();
 
-    /** What the storage has given to its second thread, which does each task when it gets the next one. */
+    /** The tasks submitted to the simulated background thread. Each task runs when the next one is submitted. */
     private final Deque<Runnable> background = new ArrayDeque<>();
 
     private final boolean lasts;
@@ -37,18 +38,23 @@ public final class MemoryDisk {
     private int life;
     private LongUnaryOperator freeBytes = used -> Long.MAX_VALUE;
 
-    /** Has room for everything. */
+    /** Creates a simulated disk with unlimited capacity. */
     public MemoryDisk() {
         lasts = true;
     }
 
-    /** One to work with: says how much of {@code maxBytes} is left. */
+    /**
+     * Creates the disk of a node with in-memory storage. It reports the unused part of {@code maxBytes} as free space.
+     */
     MemoryDisk(long maxBytes, DiskFaults faults) {
         lasts = false;
         freeBytes = used -> faults.freeBytes(Math.max(0, maxBytes - used));
     }
 
-    /** An equal disk, as a backup of a whole machine is made while it runs; what the second thread has not done is missing there. */
+    /**
+     * Returns a copy of this disk, like an image of a running machine. The copy does not include the effects of pending
+     * background tasks.
+     */
     public MemoryDisk copy() {
         MemoryDisk copy = new MemoryDisk();
         tables.forEach((name, table) -> table.forEach((key, value) -> copy.set(name, key, value)));
@@ -57,40 +63,44 @@ public final class MemoryDisk {
         return copy;
     }
 
-    /** Tasks of the second thread that a power cut now finds done or not. */
+    /** Returns the number of pending background tasks, which a crash at this moment may or may not complete. */
     public int unfinished() {
         return background.size();
     }
 
-    /** What the tables take, without the logs. */
+    /** Returns the size of the tables in bytes, excluding the logs. */
     public long tableBytes() {
         return bytes;
     }
 
-    /** Syncs made so far. */
+    /** Returns the number of syncs performed so far. */
     public long syncs() {
         return syncs;
     }
 
-    /** The disk says that so much is left; what is written is taken all the same. Outlives crashes. */
+    /**
+     * Sets the free space that the disk reports. Writes succeed regardless of the value, and the setting survives
+     * crashes.
+     */
     public void room(long free) {
         freeBytes = used -> free;
     }
 
-    /** The n-th write from now, from 1, fails; nothing of it is kept. */
+    /** Makes the n-th write from now fail, counting from 1. None of the data of that write is stored. */
     public void failWrite(int n) {
         failingWrite = writes + n;
     }
 
-    /** The n-th sync from now, from 1, fails; a crash may keep what it should have made durable, or lose it. */
+    /** Makes the n-th sync from now fail, counting from 1. The data of that sync may or may not survive a crash. */
     public void failSync(int n) {
         failingSync = syncs + n;
     }
 
     /**
-     * Power cut. The storage that was open must not be used any more; injected failures are gone.
+     * Simulates a power failure and clears all injected faults. The storage that was open on this disk must no longer
+     * be used.
      *
-     * @param finished so many tasks of the second thread were done by then, of {@link #unfinished}
+     * @param completedTasks how many of the {@link #pendingTaskCount} background tasks complete before the failure
      */
     public void crash(int finished) {
         for (int i = 0; i < finished && !background.isEmpty(); i++) {
@@ -99,16 +109,19 @@ public final class MemoryDisk {
         restart();
     }
 
-    /** The power fails during the next write of logs: that fails, and is there, or missing, or torn. Followed by {@link #crash}. */
+    /**
+     * Simulates a power failure during the next write to the write-ahead log. The write throws, and its data ends up
+     * complete, missing or torn. Call {@link #crash} afterwards.
+     */
     public void tearNextWrite(RandomGenerator random) {
         segments.tearNext(random);
     }
 
     /**
-     * Power cut, after which the logs come back older than they promised: they lose up to {@code last} writes that were durable
-     * (HAZARDS D4).
+     * Simulates a power failure in which the write-ahead log loses up to {@code maxWrites} of its latest writes,
+     * although they were reported as durable (HAZARDS D4).
      *
-     * @return how many were lost
+     * @return the number of writes lost
      */
     public int forget(int last) {
         crash(0);
@@ -120,10 +133,10 @@ public final class MemoryDisk {
     }
 
     /**
-     * Flips a bit of what was written to the logs, which its sum will tell (HAZARDS D5).
+     * Flips one bit in a recent write to the write-ahead log, so that its checksum no longer matches (HAZARDS D5).
      *
-     * @param fromLast 0: in the last write, 1: in the one before
-     * @return false if that is not known any more
+     * @param fromLast 0 for the last write, 1 for the one before it, and so on
+     * @return false if that write is no longer in the history
      */
     public boolean damage(int fromLast) {
         return segments.damage(fromLast);
@@ -150,7 +163,7 @@ public final class MemoryDisk {
         }
     }
 
-    /** Puts a row, or removes it if {@code value} is null. */
+    /** Stores a row, or deletes it if {@code value} is null. */
     private void set(String name, byte[] key, byte[] value) {
         NavigableMap<byte[], byte[]> table = tables.get(name);
         byte[] old;
@@ -178,7 +191,7 @@ public final class MemoryDisk {
         }
     }
 
-    /** Memory that all of it takes, nearly: tables, and what open views keep of them. */
+    /** Returns the approximate memory used by the tables and by the old values that open views retain. */
     private long usedBytes() {
         return bytes
                 + Memtable.ROW_BYTES * rows
@@ -203,7 +216,7 @@ public final class MemoryDisk {
         return witness;
     }
 
-    /** The second thread of a storage on this disk. */
+    /** Returns the simulated background thread for a storage on this disk. */
     Executor worker() {
         return task -> {
             while (!background.isEmpty()) {
@@ -290,7 +303,7 @@ public final class MemoryDisk {
 
         @Override
         public void maintain() {
-            check(); // What is deleted is free at once.
+            check(); // There is nothing to reclaim: deleted rows are freed immediately.
         }
 
         @Override
@@ -314,7 +327,7 @@ public final class MemoryDisk {
         }
     }
 
-    /** The files beside the engine; each write of them is durable at once, as it is on a real disk. */
+    /** The in-memory counterpart of the metadata files. As on a real disk, each write is durable immediately. */
     private static final class MemoryWitness implements MetadataStore {
         private final byte[][] slots = new byte[2][];
         private final Map<String, byte[]> facts = new HashMap<>();

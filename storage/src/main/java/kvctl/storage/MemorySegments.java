@@ -7,14 +7,16 @@ import java.util.Deque;
 import java.util.List;
 import java.util.random.RandomGenerator;
 
-/** {@link Segments} of a {@link MemoryDisk}, which can take back what was written last, and lose power in the middle. */
+/**
+ * The in-memory {@link WalSegments} of a {@link MemoryDisk}. For fault injection, it can undo, corrupt and tear writes.
+ */
 final class MemorySegments implements Segments {
     private static final int SECTOR_BYTES = 512;
 
-    /** Writes that can still be taken back. */
+    /** The number of recent writes that can be undone or corrupted. */
     private static final int REMEMBERED = 16;
 
-    /** As long as what was written to them. */
+    /** The contents of the segment files. Each array grows on demand as data is written. */
     private final List<byte[]> files = new ArrayList<>();
 
     private final Deque<Write> last = new ArrayDeque<>();
@@ -23,10 +25,17 @@ final class MemorySegments implements Segments {
     private final Runnable beforeSync;
     private RandomGenerator tearing;
 
-    /** @param before what was there */
+    /**
+     * The undo record of one write.
+     *
+     * @param previousBytes the bytes that the write overwrote
+     */
     private record Write(int file, int offset, byte[] before) {}
 
-    /** Both may throw. */
+    /**
+     * Creates the segments with hooks that run before each write and each sync. Either hook may throw to inject a
+     * failure.
+     */
     MemorySegments(Runnable beforeWrite, Runnable beforeSync) {
         this.beforeWrite = beforeWrite;
         this.beforeSync = beforeSync;
@@ -41,12 +50,16 @@ final class MemorySegments implements Segments {
         bytes = ofEach;
     }
 
-    /** The power fails during the next write: of its sectors the disk has some and not the others. */
+    /** Simulates a power failure during the next write, so that only a random subset of its sectors is stored. */
     void tearNext(RandomGenerator random) {
         tearing = random;
     }
 
-    /** Takes back the last write. @return false if that is not known any more */
+    /**
+     * Undoes the most recent write.
+     *
+     * @return false if the write history is empty
+     */
     boolean forget() {
         Write write = last.pollLast();
         if (write != null) {
@@ -55,7 +68,11 @@ final class MemorySegments implements Segments {
         return write != null;
     }
 
-    /** Flips a bit of a write; 0: of the last one. @return false if it is not known any more */
+    /**
+     * Flips one bit in a recent write; a {@code fromLast} of 0 selects the last write.
+     *
+     * @return false if that write is no longer in the history
+     */
     boolean damage(int fromLast) {
         List<Write> writes = List.copyOf(last);
         if (fromLast >= writes.size()) {

@@ -10,8 +10,9 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 
 /**
- * Tables of a {@link MemoryDisk} as they were: what was changed since is kept here, everything else is read where it is.
- * So opening one costs nothing, however much there is.
+ * A copy-on-write view of the tables of a {@link MemoryDisk}. The view saves the old value of each row that changes
+ * after it was opened and reads all other rows from the live tables, so opening it is cheap regardless of the amount of
+ * data.
  */
 final class MemoryView implements Engine.View {
     private static final NavigableMap<byte[], byte[]> NONE = Collections.emptyNavigableMap();
@@ -21,12 +22,19 @@ final class MemoryView implements Engine.View {
     private final Collection<MemoryView> open;
     private final List<String> names;
 
-    /** Values by table and key as they were; null for a row that was not there. */
+    /**
+     * The original values of the rows that changed since the view was opened, by table and key. Null means that the row
+     * did not exist.
+     */
     private final Map<String, NavigableMap<byte[], byte[]>> before = new HashMap<>();
 
     private long keptBytes;
 
-    /** @param open views that are told of changes; this one leaves them when it is closed */
+    /**
+     * Creates a view of the tables whose names start with {@code prefix}.
+     *
+     * @param openViews the views that are notified of changes; this view removes itself when it is closed
+     */
     MemoryView(NavigableMap<String, NavigableMap<byte[], byte[]>> tables, String prefix, Collection<MemoryView> open) {
         this.tables = tables;
         this.prefix = prefix;
@@ -36,7 +44,7 @@ final class MemoryView implements Engine.View {
                 .toList();
     }
 
-    /** A row is not what it was any more. */
+    /** Saves the old value of a row that has changed, unless an earlier value was already saved. */
     void changing(String table, byte[] key, byte[] old) {
         if (!table.startsWith(prefix)) {
             return;

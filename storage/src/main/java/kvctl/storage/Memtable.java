@@ -8,12 +8,15 @@ import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
 
-/** Rows that were changed and are not in the {@link Engine} yet, by table and key. */
+/**
+ * An in-memory write buffer: the changed rows that have not been flushed to the {@link StorageEngine} yet, by table and
+ * key.
+ */
 final class Memtable {
-    /** In the place of a row that was deleted. */
+    /** The value that marks a deleted row. It is compared by identity. */
     static final byte[] DELETED = new byte[0];
 
-    /** What a row takes beside its bytes: its place in the tree and the heads of two arrays. */
+    /** The memory overhead of a row in addition to its key and value: one tree node and two array headers. */
     static final int ROW_BYTES = 88;
 
     private final Map<String, NavigableMap<byte[], byte[]>> tables = new HashMap<>();
@@ -24,12 +27,12 @@ final class Memtable {
         return tables;
     }
 
-    /** Tables without rows that are to be forgotten. */
+    /** Returns the names of the empty tables that the flush removes from the engine. */
     Set<String> dropped() {
         return dropped;
     }
 
-    /** Null if no row of the table was changed. */
+    /** Returns the changed rows of a table, or null if there are none. */
     NavigableMap<byte[], byte[]> table(String name) {
         return tables.get(name);
     }
@@ -49,7 +52,7 @@ final class Memtable {
         return tables.isEmpty() && dropped.isEmpty();
     }
 
-    /** In memory, nearly. */
+    /** Returns the approximate memory usage in bytes. */
     long bytes() {
         return bytes;
     }

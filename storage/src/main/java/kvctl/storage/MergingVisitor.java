@@ -8,9 +8,12 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeSet;
 
-/** Rows in order with the changes of a {@link Memtable} in them; the visitor of the rows below it. */
+/**
+ * Merges the changes of a {@link Memtable} into a scan of the older data beneath it. It receives the older rows and
+ * passes the merged rows, in key order, to another visitor.
+ */
 final class MergingVisitor implements RowVisitor {
-    /** Where rows come from. */
+    /** The underlying data onto which the memtables are merged. */
     interface Source {
         void scan(String table, byte[] from, RowVisitor visitor);
     }
@@ -26,7 +29,11 @@ final class MergingVisitor implements RowVisitor {
         advance();
     }
 
-    /** @param changes the newest first */
+    /**
+     * Scans a table with the changes of the memtables applied on top of the base rows.
+     *
+     * @param changes the memtables, newest first
+     */
     static void scan(List<Memtable> changes, String table, byte[] from, RowVisitor visitor, Source below) {
         for (int i = 0; i < changes.size(); i++) {
             NavigableMap<byte[], byte[]> rows = changes.get(i).table(table);
@@ -40,7 +47,11 @@ final class MergingVisitor implements RowVisitor {
         below.scan(table, from, visitor);
     }
 
-    /** @param changes the newest first */
+    /**
+     * Returns the sorted table names after applying the tables that the memtables create and drop.
+     *
+     * @param changes the memtables, newest first
+     */
     static List<String> tables(Collection<Memtable> changes, List<String> below) {
         TreeSet<String> names = new TreeSet<>(below);
         List<Memtable> all = List.copyOf(changes);
@@ -63,7 +74,9 @@ final class MergingVisitor implements RowVisitor {
         return !enough;
     }
 
-    /** Visits the changes before the key; all that are left if it is null. */
+    /**
+     * Visits the pending changes whose keys sort before {@code key}, or all remaining changes if {@code key} is null.
+     */
     private void upTo(byte[] key) {
         while (!enough && next != null && (key == null || Arrays.compareUnsigned(next.getKey(), key) < 0)) {
             visit(next.getValue());

@@ -1,26 +1,33 @@
 package kvctl.storage;
 
 /**
- * What is kept outside the engine, because it must be known when the engine's content comes back older than it was, or not
- * at all (HAZARDS D4): two slots for the promises, a mark, and small facts by name.
+ * Stores the metadata that must survive when the node's logs and tables are lost or rolled back (HAZARDS D4), and that
+ * is therefore outside the storage engine. It consists of two slots for the Raft hard state, the durability mark (the
+ * position up to which the write-ahead log is durable), and small named values.
  */
 interface MetadataStore extends AutoCloseable {
-    /** Content of slot 0 or 1; null if never written or not readable. */
+    /** Returns the content of slot 0 or 1, or null if the slot was never written or is unreadable. */
     byte[] slot(int slot);
 
-    /** Replaces a slot, durable on return. A crash may leave this slot unreadable, never the other one. */
+    /** Replaces the content of a slot durably. A crash can leave this slot unreadable, but never the other one. */
     void slot(int slot, byte[] content);
 
-    /** Null if there is none. */
+    /** Returns the value stored under the name, or null if there is none. */
     byte[] fact(String name);
 
-    /** Replaces a fact, durable on return. A crash leaves the old one or the new one. */
+    /** Replaces a named value durably and atomically: a crash leaves either the old or the new value. */
     void fact(String name, byte[] content);
 
-    /** Last one given to {@link #mark(long)}; after a power cut maybe an older one, or 0. */
+    /**
+     * Returns the last position passed to {@link #writeDurableMark(long)}. After a power failure, the result may be an
+     * older position or 0.
+     */
     long mark();
 
-    /** Notes up to where the engine is durable; survives the process, not necessarily a power cut. */
+    /**
+     * Records the position up to which the write-ahead log is durable. The mark survives a process crash, but not
+     * necessarily a power failure.
+     */
     void mark(long durable);
 
     @Override

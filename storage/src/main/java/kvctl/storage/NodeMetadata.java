@@ -3,9 +3,9 @@ package kvctl.storage;
 import java.util.Arrays;
 
 /**
- * What a node remembers of itself beside its groups: a few small values by name, each durable when it is put. They are not in
- * the engine, so that a node that has lost its tables still has them. Each is kept twice: a node that forgot one could begin
- * anew a replica that has voted (HAZARDS D11).
+ * A store for a few small named values that belong to the node rather than to one of its groups. Each put is durable on
+ * return. The values are outside the storage engine, so they survive the loss of the tables. Each value is stored
+ * twice, because a node that lost one could recreate from scratch a replica that has already voted (HAZARDS D11).
  */
 public final class NodeMetadata {
     private static final int CRC_BYTES = 4;
@@ -21,9 +21,10 @@ public final class NodeMetadata {
     }
 
     /**
-     * Null if nothing was put under the name.
+     * Returns the value stored under the name, or null if there is none. Repairs a copy that is corrupt, missing or
+     * stale.
      *
-     * @throws StorageException if both copies are damaged; that stops the storage
+     * @throws StorageException if both copies are corrupt, which is fatal for the storage
      */
     public byte[] get(String name) {
         storage.check();
@@ -32,7 +33,7 @@ public final class NodeMetadata {
         if (first == null && second == null) {
             return null;
         }
-        byte[] value = value(name, first); // It was written first, so it is never the older one.
+        byte[] value = value(name, first); // The first copy is written first, so it is never the older one.
         value = value == null ? value(name, second) : value;
         if (value == null) {
             throw storage.fail(storage.forgot(name));
@@ -43,7 +44,7 @@ public final class NodeMetadata {
         return value;
     }
 
-    /** Null if the row is missing or damaged. */
+    /** Verifies the checksum of a stored copy and returns its value, or null if the copy is missing or corrupt. */
     private byte[] value(String name, byte[] row) {
         if (row == null || row.length < CRC_BYTES) {
             return null;
@@ -52,7 +53,11 @@ public final class NodeMetadata {
         return Arrays.equals(row, row(name, value)) ? value : null;
     }
 
-    /** Durable on return. @param name also that of a file */
+    /**
+     * Stores a value, which is durable on return.
+     *
+     * @param name the name of the value, which is also used as a file name
+     */
     public void put(String name, byte[] value) {
         storage.check();
         try {

@@ -9,12 +9,12 @@ import java.util.zip.CRC32C;
 import kvctl.raft.Entry;
 
 /**
- * Bytes of the rows that are the storage's own; numbers are big-endian, so that keys sort as their numbers do. Every
- * record begins with a CRC32C that covers its key, too: a record that turns up under another key is damage (HAZARDS D5).
- * One thread uses an instance.
+ * Encodes and decodes the storage's internal rows. Numbers are big-endian, so that keys sort in numeric order. Every
+ * record starts with a CRC32C that also covers its key, so a record found under the wrong key is detected as corrupt
+ * (HAZARDS D5). Not thread-safe.
  */
 final class Records {
-    /** Before the command in a log record: CRC32C, kind, term. */
+    /** The size of the header that precedes the command in an encoded log entry: CRC32C, kind and term. */
     static final int LOG_HEADER = 13;
 
     private static final VarHandle LONG = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
@@ -33,7 +33,7 @@ final class Records {
         return (long) LONG.get(indexKey, 0);
     }
 
-    /** An entry that is kept in a table. */
+    /** Encodes a log entry as the value of a table row. */
     byte[] log(Entry entry) {
         byte[] value = new byte[LOG_HEADER + entry.command().length];
         value[4] = (byte) entry.kind().code();
@@ -43,7 +43,11 @@ final class Records {
         return value;
     }
 
-    /** The same back; logs of format 3 are such tables. @return null if the record is damaged */
+    /**
+     * Decodes a log entry from the value of a table row. Format 3 stored its logs in the same encoding.
+     *
+     * @return the entry, or null if the record is corrupt
+     */
     Entry log(long index, byte[] value) {
         if (value.length < LOG_HEADER || (int) INT.get(value, 0) != crc(index, value, 4)) {
             return null;
@@ -52,7 +56,7 @@ final class Records {
         return new Entry(index, (long) LONG.get(value, 5), kind, Arrays.copyOfRange(value, LOG_HEADER, value.length));
     }
 
-    /** Key of a group's own row of one sort. */
+    /** Returns the key of a group's metadata row of the given type. */
     static byte[] groupKey(byte sort, int groupId) {
         byte[] key = new byte[5];
         key[0] = sort;
@@ -64,7 +68,10 @@ final class Records {
         return (int) INT.get(groupKey, 1);
     }
 
-    /** A record of numbers; {@code about} is the id of what they are about, covered by the CRC32C. */
+    /**
+     * Encodes numbers as a record. The CRC32C also covers {@code ownerId}, the id of the group that the numbers
+     * describe.
+     */
     byte[] numbers(long about, long... numbers) {
         byte[] value = new byte[4 + 8 * numbers.length];
         for (int i = 0; i < numbers.length; i++) {
@@ -74,7 +81,7 @@ final class Records {
         return value;
     }
 
-    /** @return null if the record is damaged */
+    /** Decodes a record of {@code count} numbers. Returns null if the record is corrupt. */
     long[] numbers(long about, int count, byte[] value) {
         if (value.length != 4 + 8 * count || (int) INT.get(value, 0) != crc(about, value, 4)) {
             return null;
@@ -86,7 +93,7 @@ final class Records {
         return numbers;
     }
 
-    /** A record of bytes. */
+    /** Encodes a byte array as a record by prepending a CRC32C. */
     byte[] bytes(byte[] bytes) {
         byte[] value = new byte[4 + bytes.length];
         System.arraycopy(bytes, 0, value, 4, bytes.length);
@@ -94,7 +101,7 @@ final class Records {
         return value;
     }
 
-    /** @return null if the record is damaged */
+    /** Returns the payload of a record created by {@link #encodeBytes}, or null if the record is corrupt. */
     byte[] bytesOf(byte[] value) {
         boolean isSound = value.length >= 4 && (int) INT.get(value, 0) == crc(0, value, 4);
         return isSound ? Arrays.copyOfRange(value, 4, value.length) : null;
@@ -114,7 +121,11 @@ final class Records {
         return value;
     }
 
-    /** @throws StorageException if an identity record is damaged or of a newer version */
+    /**
+     * Checks that an identity record is intact and has a supported format.
+     *
+     * @throws StorageException if the record is corrupt, or its format is too new or too old
+     */
     void checkFormat(byte[] value, String where, String remedy) {
         int format = value.length < 8 || (int) INT.get(value, 0) != crc(0, value, 4) ? 0 : (int) INT.get(value, 4);
         if (format == 0) {
@@ -139,7 +150,7 @@ final class Records {
         return (long) LONG.get(identityRecord, 12);
     }
 
-    /** CRC32C over a number and the bytes from {@code from} on. */
+    /** Computes the CRC32C of {@code ownerId} followed by the bytes from offset {@code from} to the end. */
     int crc(long about, byte[] bytes, int from) {
         LONG.set(scratch, 0, about);
         crc.reset();

@@ -10,8 +10,10 @@ import kvctl.raft.HardState;
 import kvctl.raft.Store.LogStart;
 
 /**
- * What a start makes of a journal, a state and a fence, each of which may be older than the others: logs that begin where the
- * states are, the latest promises, and who is forgetful (HAZARDS D4, D14).
+ * Performs crash recovery at startup by reconciling the write-ahead log (WAL), the state machine tables and the hard
+ * state file, any of which may be older than the others. Recovery produces logs that connect to the applied state, the
+ * latest hard state of each group, and the set of replicas that lost data and must be marked as recovering (HAZARDS D4,
+ * D14).
  */
 final class Recovery implements Journal.Reader {
     private static final HardStateFile.Promise NOTHING = new HardStateFile.Promise(HardState.INITIAL, false, 0);
@@ -20,13 +22,18 @@ final class Recovery implements Journal.Reader {
     private final Map<Integer, HardState> promises = new HashMap<>();
     private final SortedSet<Integer> all = new TreeSet<>();
 
-    /** @param groups makes those that the state does not know */
+    /**
+     * Creates the recovery for one startup.
+     *
+     * @param knownGroupIds the groups that exist in the tables
+     * @param groups returns the group with a given id, creating it if the tables do not have it
+     */
     Recovery(SortedSet<Integer> known, IntFunction<Group> groups) {
         this.groups = groups;
         all.addAll(known);
     }
 
-    // ---- what is in the journal
+    // ---- replay of the WAL
 
     private GroupLog log(int groupId) {
         all.add(groupId);
@@ -44,7 +51,7 @@ final class Recovery implements Journal.Reader {
         log(groupId).read(prevLogTerm, entry, segment, groups.apply(groupId).lastApplied);
     }
 
-    /** Entries up to a start are committed, and never replaced. */
+    /** Replays a log start record. Entries up to a log start are committed and are never replaced. */
     @Override
     public void start(int groupId, LogStart start) {
         Group group = groups.apply(groupId);
@@ -61,19 +68,20 @@ final class Recovery implements Journal.Reader {
         promises.remove(groupId);
     }
 
-    /** Entries may have been replaced by what is missing. */
+    /** Discards the logs replayed so far, because the missing records may have replaced their entries. */
     @Override
     public void damage() {
         all.forEach(groupId -> log(groupId).restart(LogStart.BEGINNING));
     }
 
-    // ---- what follows
+    // ---- reconciliation
 
     /**
-     * Brings the fence to the latest promises, durably, and then the journal.
+     * Completes recovery by durably writing the latest hard state, first to the hard state file and then to the WAL.
      *
-     * @param lost of the journal; then every replica of the node is forgetful
-     * @param journal null if there is none
+     * @param walLostData true if the WAL lost durable data, in which case every replica of the node is marked as
+     *     recovering
+     * @param wal the WAL, or null for in-memory storage
      */
     void finish(HardStateFile fence, boolean lost, Journal journal) {
         all.addAll(fence.promises().keySet());
@@ -98,7 +106,7 @@ final class Recovery implements Journal.Reader {
             }
         }
         if (changed) {
-            fence.write(); // first: a second crash here must not hide that something is missing
+            fence.write(); // Must come first, so that another crash here cannot hide the data loss.
         }
         if (journal != null) {
             latest.forEach((groupId, hardState) -> bringUp(journal, groupId, hardState));
@@ -109,12 +117,15 @@ final class Recovery implements Journal.Reader {
         }
     }
 
-    /** Entries between the state and the log are missing. */
+    /** Returns true if entries are missing between the group's applied state and the start of its log. */
     private static boolean isBehind(Group group, Journal journal) {
         return journal != null && group.log.start().index() > group.lastApplied;
     }
 
-    /** A log that does not hold the state's last entry begins anew behind it: a snapshot was installed just before a crash. */
+    /**
+     * Brings a group's records in the WAL up to date. If the log does not contain the last applied entry, which happens
+     * when a snapshot was installed just before a crash, the log restarts after that entry.
+     */
     private void bringUp(Journal journal, int groupId, HardState latest) {
         Group group = groups.apply(groupId);
         LogStart applied = new LogStart(group.lastApplied, group.lastAppliedTerm);
@@ -128,7 +139,10 @@ final class Recovery implements Journal.Reader {
         }
     }
 
-    /** What is damaged has been dealt with, and must not be found again at the next start. */
+    /**
+     * Rewrites all surviving entries into a new segment and releases the old segments, so that the next startup does
+     * not detect the same corruption again.
+     */
     private void startOver(Journal journal) {
         journal.next();
         long first = journal.segment();

@@ -6,8 +6,8 @@ import java.nio.ByteOrder;
 import java.util.zip.CRC32C;
 
 /**
- * The first {@value #BYTES} bytes of a row: CRC32C over its key and the rest, so that a damaged row and one that turned up
- * under another key are both seen (HAZARDS D5). One thread uses an instance.
+ * Writes and verifies row checksums. The first {@value #BYTES} bytes of a row hold a CRC32C of its key and its
+ * remaining bytes, which detects both a corrupt row and a row found under the wrong key (HAZARDS D5). Not thread-safe.
  */
 public final class RowChecksum {
     public static final int BYTES = 4;
@@ -16,13 +16,13 @@ public final class RowChecksum {
 
     private final CRC32C crc = new CRC32C();
 
-    /** Writes the seal into the row's first bytes, which are free for it; returns the row. */
+    /** Writes the checksum into the first bytes of the row, which must be reserved for it, and returns the row. */
     public byte[] seal(byte[] key, byte[] row) {
         INT.set(row, 0, crcOf(key, row));
         return row;
     }
 
-    /** True if the row is what was sealed under this key. */
+    /** Returns true if the row's checksum matches its key and content. */
     public boolean isSound(byte[] key, byte[] row) {
         return row.length >= BYTES && (int) INT.get(row, 0) == crcOf(key, row);
     }

@@ -5,9 +5,10 @@ import com.dynatrace.hash4j.hashing.Hashing;
 import java.security.SecureRandom;
 
 /**
- * How long rows are that were lately asked for: whoever replaces one and only counts its bytes needs no look into the engine, which
- * takes longer than all the rest of a write. What does not fit any more is forgotten, and asked for again. Whether a row is there, for
- * anything but such a count, is for the engine to say.
+ * A cache of the value lengths of recently queried rows. A write that needs only the size of the row that it replaces
+ * can then skip the engine lookup, which takes longer than the rest of the write. When the cache is full, entries are
+ * evicted and looked up again on demand. The cache is only for size accounting and must not be used to decide whether a
+ * row exists.
  */
 final class RowSizeCache {
     static final int UNKNOWN = Integer.MIN_VALUE;
@@ -15,38 +16,38 @@ final class RowSizeCache {
     private static final int LEAST = 1 << 10;
     private static final int PLACE_BYTES = Long.BYTES + Integer.BYTES;
 
-    /** Places in which a row may be: those that follow its first one. */
+    /** The associativity of the cache: the number of consecutive slots in which a row can be stored. */
     private static final int WAYS = 4;
 
-    /** The hash has a secret, or clients could choose keys that have the same one. */
+    /** The hash has a random seed, so that clients cannot choose colliding keys. */
     private static final Hasher64 HASHER = Hashing.komihash5_0(new SecureRandom().nextLong());
 
     private final int most;
 
-    /** The hash of table and key for each place; 0 if the place is free. */
+    /** The hash of table and key in each slot, or 0 if the slot is free. */
     private long[] hashes = new long[LEAST + WAYS];
 
     private int[] lengths = new int[LEAST + WAYS];
     private int used;
 
-    /** @param bytes that it may grow to */
+    /** Creates a cache that can grow to about {@code maxBytes} of memory. */
     RowSizeCache(long bytes) {
         most = (int) Math.max(LEAST, Long.highestOneBit(bytes / PLACE_BYTES));
     }
 
-    /** Two rows with the same one don't come about by chance. */
+    /** Returns a nonzero 64-bit hash of the table and key. Accidental collisions are negligible. */
     static long hash(String table, byte[] key) {
         long hash = HASHER.hashBytesToLong(key) ^ Long.rotateLeft(HASHER.hashCharsToLong(table), 1);
         return hash == 0 ? 1 : hash;
     }
 
-    /** @return {@link #UNKNOWN} if it was not asked for lately */
+    /** Returns the cached value length of the row, or {@link #UNKNOWN} on a cache miss. */
     int get(long hash) {
         int place = place(hash);
         return place < 0 ? UNKNOWN : lengths[place];
     }
 
-    /** The row has changed. */
+    /** Updates the value length of a changed row, if the row is cached. */
     void change(long hash, int length) {
         int place = place(hash);
         if (place >= 0) {
@@ -54,7 +55,7 @@ final class RowSizeCache {
         }
     }
 
-    /** What the engine said of a row that is unknown. */
+    /** Caches the value length of a row after a cache miss. */
     void learn(long hash, int length) {
         if (used > capacity() / 2 && capacity() < most) {
             grow();
@@ -80,7 +81,7 @@ final class RowSizeCache {
         return -1;
     }
 
-    /** Takes a free place, or that of any row. */
+    /** Stores an entry in a free slot, or evicts an arbitrary entry if all candidate slots are in use. */
     private void put(long hash, int length) {
         int first = first(hash);
         int place = first + (int) (hash >>> Long.SIZE - 2);

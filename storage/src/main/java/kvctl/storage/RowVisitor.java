@@ -1,8 +1,15 @@
 package kvctl.storage;
 
-/** Takes rows in the unsigned order of their keys. The arrays belong to the storage: they are read, never changed. */
+/**
+ * A callback that receives the rows of a scan in unsigned key order. The arrays belong to the storage and must not be
+ * modified.
+ */
 @FunctionalInterface
 public interface RowVisitor {
-    /** @return false to end the scan */
+    /**
+     * Visits one row.
+     *
+     * @return true to continue the scan, false to stop it
+     */
     boolean row(byte[] key, byte[] value);
 }

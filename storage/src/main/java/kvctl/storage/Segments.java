@@ -1,38 +1,47 @@
 package kvctl.storage;
 
 /**
- * Files of one size under the {@link Journal}, which names them in messages by {@link #toString}. Their bytes are there
- * before they are used, and a file is used again and again, so that a write changes nothing but its content: that is what
- * makes it durable in the least time.
+ * The fixed-size segment files of the {@link WriteAheadLog}. Files are preallocated and recycled, so a write changes
+ * only file content and no metadata, which makes it the fastest kind of durable write. Error messages identify the
+ * files by {@link #toString}.
  */
 interface Segments extends AutoCloseable {
-    /** Length of each. */
+    /** Returns the size of each segment file in bytes. */
     int bytes();
 
-    /** They are numbered from 0. */
+    /** Returns the number of segment files. The files are numbered from 0. */
     int count();
 
     /**
-     * Reads what is in a file.
+     * Reads the content of a segment file.
      *
-     * @param target of a file's length
-     * @return where that ends; nothing was ever written behind it, and {@code target} may hold anything there
+     * @param target a buffer of the size of one file
+     * @return the number of bytes read; nothing was ever written beyond this offset, and the rest of {@code target} is
+     *     undefined
      */
     int read(int file, byte[] target);
 
-    /** Durable on return. A crash leaves any part of it. */
+    /**
+     * Writes bytes to a segment file. They are durable on return, but a crash during the write can leave any subset of
+     * them.
+     */
     void write(int file, int offset, byte[] bytes, int length);
 
-    /** True if there is plenty of room for more of them. */
+    /** Returns true if there is ample disk space for more segment files. */
     boolean hasRoom();
 
-    /** Makes one more, durable on return; by any thread, while the others are used. @return its number */
+    /**
+     * Creates another segment file, which is durable on return. Any thread may call this while the other files are in
+     * use.
+     *
+     * @return the number of the new file
+     */
     int add();
 
-    /** Deletes the last one. */
+    /** Deletes the segment file with the highest number. */
     void drop();
 
-    /** Deletes all; nothing of them is ever seen again. */
+    /** Deletes all segment files permanently. */
     void clear();
 
     @Override

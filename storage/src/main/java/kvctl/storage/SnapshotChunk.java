@@ -7,9 +7,16 @@ import java.util.Arrays;
 import java.util.zip.CRC32C;
 
 /**
- * The bytes of a snapshot chunk: u32 CRC32C over (chunk number, rest), then records: table (1, u16 length, name), row (2, u32
- * key length, u32 value length, key, value), end (3, u64 rows, u64 lastIncludedIndex, u64 lastIncludedTerm). A chunk
- * holds whole records and names the table of its first row, so it is stored without waiting for the next (HAZARDS S10).
+ * The wire format of a snapshot chunk. A chunk starts with a u32 CRC32C of the chunk number and the remaining bytes,
+ * followed by records:
+ * <ul>
+ * <li>table: type 1, u16 name length, name
+ * <li>row: type 2, u32 key length, u32 value length, key, value
+ * <li>end: type 3, u64 row count, u64 lastIncludedIndex, u64 lastIncludedTerm
+ * </ul>
+ *
+ * <p>A chunk contains only complete records and names the table of its first row, so the receiver can store it without
+ * waiting for the next chunk (HAZARDS S10).
  */
 final class SnapshotChunk {
     private static final byte TABLE = 1;
@@ -18,7 +25,7 @@ final class SnapshotChunk {
 
     private SnapshotChunk() {}
 
-    /** Receives the records of a chunk. */
+    /** Receives the decoded records of a snapshot chunk. */
     interface Reader {
         void table(String name);
 
@@ -27,14 +34,18 @@ final class SnapshotChunk {
         void end(long rows, long lastIncludedIndex, long lastIncludedTerm);
     }
 
-    /** @throws StorageException if the chunk is damaged or not the one with this number */
+    /**
+     * Verifies the checksum of a snapshot chunk.
+     *
+     * @throws StorageException if the chunk is corrupt or does not have the expected number
+     */
     static void verify(long number, byte[] chunk) {
         if (chunk.length < 4 || ByteBuffer.wrap(chunk).getInt() != crc(number, chunk, chunk.length)) {
             throw new StorageException("chunk " + number + " of a received snapshot is damaged");
         }
     }
 
-    /** Hands out the records of a verified chunk. */
+    /** Decodes a verified chunk and passes its records to the listener. */
     static void read(long number, byte[] chunk, Reader reader) {
         ByteBuffer in = ByteBuffer.wrap(chunk, 4, chunk.length - 4);
         try {
@@ -73,7 +84,7 @@ final class SnapshotChunk {
         return (int) crc.getValue();
     }
 
-    /** Builds one chunk after the other. */
+    /** Encodes the chunks of one snapshot in sequence. */
     static final class Writer {
         private ByteBuffer out = ByteBuffer.allocate(64 << 10);
         private long number;

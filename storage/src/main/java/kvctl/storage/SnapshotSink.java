@@ -4,8 +4,9 @@ import java.util.TreeSet;
 import kvctl.raft.StateMachine;
 
 /**
- * Receives a snapshot into tables of a new generation. Each chunk is a commit of its own; nothing refers to them before
- * {@link #install}, so that a crash leaves the old state, and the next start deletes what was staged (HAZARDS S5).
+ * Receives a snapshot and stages it in tables of a new generation. Each chunk is committed separately. Nothing refers
+ * to the staged tables until {@link #install}, so a crash leaves the old state intact, and the next startup deletes
+ * them (HAZARDS S5).
  */
 final class SnapshotSink implements StateMachine.Sink, SnapshotChunk.Reader {
     private final Storage storage;
@@ -29,7 +30,11 @@ final class SnapshotSink implements StateMachine.Sink, SnapshotChunk.Reader {
         this.term = term;
     }
 
-    /** @throws StorageException if the chunk is damaged; that one is not fatal for the storage */
+    /**
+     * Verifies a snapshot chunk and stages its rows.
+     *
+     * @throws StorageException if the chunk is corrupt; this error is not fatal for the storage
+     */
     @Override
     public void write(byte[] chunk) {
         storage.check();
@@ -41,7 +46,8 @@ final class SnapshotSink implements StateMachine.Sink, SnapshotChunk.Reader {
             storage.apply(() -> {
                 long before = received;
                 SnapshotChunk.read(chunks, chunk, this);
-                // More than came, or what is left of transfers that begin again and again would fill the disk.
+                // Delete more garbage rows than were received, or the remains of repeatedly restarted transfers would
+                // fill the disk.
                 storage.garbage.deleteSome((int) (2 * (received - before)));
             });
             chunks++;
@@ -69,7 +75,11 @@ final class SnapshotSink implements StateMachine.Sink, SnapshotChunk.Reader {
         complete = true;
     }
 
-    /** @throws IllegalStateException if chunks are missing, or outside {@link Storage#save} */
+    /**
+     * Makes the staged tables the group's current state.
+     *
+     * @throws IllegalStateException if chunks are missing, or if called outside {@link Storage#save}
+     */
     @Override
     public void install() {
         if (over || !complete) {

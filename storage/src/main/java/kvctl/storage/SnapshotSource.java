@@ -6,7 +6,7 @@ import java.util.List;
 import kvctl.raft.Entry;
 import kvctl.raft.StateMachine;
 
-/** Streams a view of a group's tables as the chunks of {@link SnapshotChunk}. */
+/** Streams a point-in-time view of a group's tables as a snapshot, in the format of {@link SnapshotChunk}. */
 final class SnapshotSource implements StateMachine.Source {
     private static final byte[] FIRST = new byte[0];
 
@@ -18,7 +18,10 @@ final class SnapshotSource implements StateMachine.Source {
     private final long term;
     private final SnapshotChunk.Writer chunk = new SnapshotChunk.Writer();
 
-    /** Has the entries that follow the snapshot; no state refers to it, so the next start deletes what a crash leaves. */
+    /**
+     * The name of the table that retains the log entries following the snapshot. No group state refers to this table,
+     * so the next startup deletes it after a crash.
+     */
     private final String behind;
 
     private final Records records = new Records();
@@ -27,13 +30,20 @@ final class SnapshotSource implements StateMachine.Source {
     private int table;
     private byte[] from = FIRST;
     private long rows;
-    /** Since when nothing was read; -1: not since {@link #expire} looked last. */
+    /**
+     * The time since which the snapshot has been idle, or -1 if it was opened or read after the last call to
+     * {@link #closeIfIdle}.
+     */
     private long idleSinceMs = -1;
 
     private boolean ended;
     private boolean expired;
 
-    /** @param number of this one alone */
+    /**
+     * Creates a snapshot of the given view.
+     *
+     * @param uniqueGeneration an unused generation, under which the retained log entries are stored
+     */
     SnapshotSource(Storage storage, Group group, long number, Engine.View view) {
         this.storage = storage;
         this.view = view;
@@ -54,7 +64,10 @@ final class SnapshotSource implements StateMachine.Source {
         return term;
     }
 
-    /** Null if it was closed or taken back by {@link Storage#maintain}. */
+    /**
+     * Returns the next chunk, an empty array after the last chunk, or null if the snapshot was closed or was expired by
+     * {@link Storage#runMaintenance}.
+     */
     @Override
     public byte[] read(int maxBytes) {
         if (expired) {
@@ -84,7 +97,7 @@ final class SnapshotSource implements StateMachine.Source {
                 rows++;
                 full[0] = chunk.size() >= maxBytes;
                 if (full[0]) {
-                    from = Arrays.copyOf(key, key.length + 1); // the least key after this one
+                    from = Arrays.copyOf(key, key.length + 1); // The smallest key after this one.
                 }
                 return !full[0];
             });
@@ -129,7 +142,11 @@ final class SnapshotSource implements StateMachine.Source {
         return found;
     }
 
-    /** @return true if it is over, closed or expired */
+    /**
+     * Closes the snapshot if it has not been read for {@code maxIdleMs}.
+     *
+     * @return true if the snapshot is closed, by this call or earlier
+     */
     boolean expire(long nowMs, long maxMs) {
         if (idleSinceMs < 0) {
             idleSinceMs = nowMs;
