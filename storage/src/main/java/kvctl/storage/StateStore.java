@@ -9,18 +9,21 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 
 /**
- * The tables of all state machines. What has changed lately is in memory, the rest in the {@link Engine}, and a second thread takes
- * it there. So the node's loop never waits for what the engine writes, syncs and cleans, and a row that changes often is written
- * once. After a crash there is what was at the end of some transaction; the log brings the rest again.
+ * Stores the tables of all state machines, buffering recent changes in memtables that a background thread flushes to
+ * the {@link StorageEngine}. The node's event loop therefore does not wait for the engine's writes, syncs or cleaning,
+ * and a frequently updated row is written only once per flush. After a crash, the tables reflect the end of some
+ * transaction, and the Raft log restores the rest.
  */
 final class StateStore {
-    /** If the engine is so slow that this much more has gathered than should, the loop waits. */
+    /** Backpressure limit: the event loop blocks when the memtables exceed the flush threshold by more than this. */
     private static final long BACKLOG_BYTES = 6 << 20;
 
-    /** Changes that come in masses wait for so many calls of {@link #maintain} at most. */
+    /** Under heavy write load, the periodic flush happens only on every n-th call to {@link #runMaintenance}. */
     private static final int MOST_RESTS = 4;
 
-    /** Fewer changes than this part of what may gather are no masses. */
+    /**
+     * The write load counts as light while the active memtable is at most the flush threshold divided by this value.
+     */
     private static final int FEW_PART = 16;
 
     private final Engine engine;
@@ -29,7 +32,7 @@ final class StateStore {
     private final RowSizeCache lengths;
     private Memtable active = new Memtable();
 
-    /** Those that change no more, the newest first. */
+    /** The immutable memtables that are waiting to be flushed, newest first. */
     private final Deque<Memtable> frozen = new ArrayDeque<>();
 
     private Supplier<Runnable> checkpoint = () -> () -> {};
@@ -38,7 +41,11 @@ final class StateStore {
     private int rests;
     private BackgroundTask<Integer> maintaining;
 
-    /** @param worker the second thread; null: what is committed is in the engine at once */
+    /**
+     * Creates a state store on top of the engine.
+     *
+     * @param worker the background thread, or null to write each commit to the engine immediately
+     */
     StateStore(Engine engine, Executor worker, StorageConfig config) {
         this.lengths = new RowSizeCache(config.lengthBytes());
         this.engine = engine;
@@ -47,8 +54,10 @@ final class StateStore {
     }
 
     /**
-     * @param task run when all that was committed begins its way to the disk; what it returns is run when it is durable there,
-     *     both by the thread that uses this
+     * Sets the hook that ties checkpoints of the write-ahead log to flushes.
+     *
+     * @param task called when a flush of all committed changes starts; the task that it returns is run once the flush
+     *     is durable. Both run on the thread that uses this store.
      */
     void checkpoint(Supplier<Runnable> task) {
         checkpoint = task;
@@ -56,13 +65,13 @@ final class StateStore {
 
     // ---- rows
 
-    /** @return the value or null */
+    /** Returns the value of the key, or null if the row does not exist. */
     byte[] get(String table, byte[] key) {
         byte[] value = changed(table, key);
         return value == null ? engine.get(table, key) : value == Memtable.DELETED ? null : value;
     }
 
-    /** @return bytes of the value, -1 if there is none */
+    /** Returns the length of the key's value in bytes, or -1 if the row does not exist. */
     int length(String table, byte[] key) {
         long hash = RowSizeCache.hash(table, key);
         int length = lengths.get(hash);
@@ -78,7 +87,10 @@ final class StateStore {
         return value == null ? engine.length(table, key) : value == Memtable.DELETED ? -1 : value.length;
     }
 
-    /** The newest value that is not in the engine yet, or that there is none any more; null if nothing has changed. */
+    /**
+     * Returns the newest value of the key in the memtables, which may be a tombstone, or null if no memtable contains
+     * the key.
+     */
     private byte[] changed(String table, byte[] key) {
         byte[] value = get(active, table, key);
         if (value == null && !frozen.isEmpty()) {
@@ -99,7 +111,7 @@ final class StateStore {
         active.put(table, key, value);
     }
 
-    /** @return false if there was no such row */
+    /** Deletes a row. Returns false if the row did not exist. */
     boolean delete(String table, byte[] key) {
         boolean there = lookUp(table, key) >= 0;
         if (there) {
@@ -109,24 +121,24 @@ final class StateStore {
         return there;
     }
 
-    /** Visits rows from {@code from} on, inclusive. The visitor must not write. */
+    /** Visits the table's rows in key order, starting at {@code from} (inclusive). The visitor must not write. */
     void scan(String table, byte[] from, RowVisitor visitor) {
         List<Memtable> changes = new ArrayList<>(frozen);
         changes.add(0, active);
         MergingVisitor.scan(changes, table, from, visitor, engine::scan);
     }
 
-    /** Names of all tables, sorted. */
+    /** Returns the sorted names of all tables. */
     List<String> tables() {
         return MergingVisitor.tables(List.of(active), MergingVisitor.tables(frozen, engine.tables()));
     }
 
-    /** Forgets a table without rows. */
+    /** Removes a table, which must be empty. */
     void drop(String table) {
         active.drop(table);
     }
 
-    /** An unchanging view of the last commit, restricted to tables whose names begin with {@code prefix}. */
+    /** Opens an immutable view of the last commit, restricted to tables whose names start with {@code prefix}. */
     Engine.View view(String prefix) {
         freeze();
         List<Memtable> changes = List.copyOf(frozen);
@@ -151,9 +163,12 @@ final class StateStore {
         };
     }
 
-    // ---- on the way to the engine
+    // ---- flushing
 
-    /** What was changed since the last commit stays together. */
+    /**
+     * Ends a transaction and starts a flush if the active memtable is full. The changes since the previous commit are
+     * always flushed together.
+     */
     void commit() {
         takeNote(false);
         if (active.bytes() > gatheredBytes) {
@@ -164,7 +179,7 @@ final class StateStore {
         }
     }
 
-    /** Makes everything committed durable; waits for it. */
+    /** Flushes all committed changes and waits until they are durable. */
     void sync() {
         do {
             takeNote(true);
@@ -172,13 +187,16 @@ final class StateStore {
         } while (writing != null);
     }
 
-    /** Housekeeping: what has gathered leaves memory, too, when little is written. */
+    /**
+     * Performs periodic housekeeping: flushes the memtable even if it is not full, and lets the engine reclaim space.
+     */
     void maintain() {
         takeNote(false);
         if (active.bytes() <= gatheredBytes / FEW_PART || ++rests >= MOST_RESTS) {
             write();
         }
-        engine.refresh(); // An idle node would keep what the cleaner is done with.
+        // Otherwise the read transaction of an idle node would pin files that the cleaner has emptied.
+        engine.refresh();
         if (maintaining == null || maintaining.isDone()) {
             if (maintaining != null) {
                 maintaining.await();
@@ -198,7 +216,7 @@ final class StateStore {
         }
     }
 
-    /** Sends everything committed on its way to the disk, if nothing is. */
+    /** Starts a background flush of all committed changes, unless a flush is already running. */
     void write() {
         if (writing != null) {
             return;
@@ -221,7 +239,10 @@ final class StateStore {
         takeNote(false);
     }
 
-    /** Acts on what the second thread has done, or has failed to do. */
+    /**
+     * Completes the current flush if it has finished, or waits for it if {@code wait} is true: discards the flushed
+     * memtables and runs the checkpoint callback. Rethrows the failure of the background thread, if any.
+     */
     private void takeNote(boolean wait) {
         if (writing == null || !(wait || writing.isDone())) {
             return;

@@ -17,12 +17,13 @@ import kvctl.raft.StateMachine;
 import kvctl.raft.Store;
 
 /**
- * Everything a node must not forget: logs, promises and the tables of its state machines, for all its groups. On disk or
- * in memory, with the same code above the engine.
+ * The persistent storage of a node: the Raft logs, hard state and state machine tables of all its groups. The data is
+ * on disk or in memory, and the code above the storage engine is the same in both cases.
  *
- * <p>One thread uses it. What {@link #save} took is durable when it returns; what {@link #apply} did comes back from the log
- * if a crash loses it. The first failure is final: from then on every call throws {@link StorageException} and nothing is tried
- * again (HAZARDS D8). A pending interrupt of the calling thread is kept, and neither stops nor spoils a save (D3).
+ * <p>Only one thread may use an instance. Data passed to {@link #save} is durable when the call returns. Changes made
+ * by {@link #apply} can be lost in a crash and are then restored from the log. The first failure is fatal: every later
+ * call throws {@link StorageException}, and nothing is retried (HAZARDS D8). A pending interrupt of the calling thread
+ * is preserved, and neither aborts nor corrupts a save (D3).
  */
 public final class Storage implements Store {
     static final String META = "meta";
@@ -30,7 +31,7 @@ public final class Storage implements Store {
     static final byte GROUP = 1;
     static final byte APPLIED = 2;
 
-    /** Table of a group; no state machine has one of that name. */
+    /** The name of the table that holds a group's membership. No state machine uses this name. */
     private static final String MEMBERS = ":members";
 
     private final String where;
@@ -49,7 +50,7 @@ public final class Storage implements Store {
 
     private HardStateFile fence;
 
-    /** Null if they do not last. */
+    /** The manager of the write-ahead log, or null for in-memory storage, which does not persist logs. */
     private LogManager logs;
 
     private long nextGeneration = 1;
@@ -72,24 +73,24 @@ public final class Storage implements Store {
     }
 
     /**
-     * What a storage runs on.
+     * The low-level components on which a {@link Storage} runs.
      *
-     * @param segments null: logs do not last
-     * @param worker the second thread; null: what it would do is done at once
+     * @param segments the files of the write-ahead log, or null if logs are not persisted
+     * @param worker the background thread, or null to run background work synchronously
      */
     record Disk(Engine engine, Segments segments, MetadataStore witness, Executor worker) {}
 
     /**
-     * Opens the directory, or makes it.
+     * Opens the storage in a data directory, creating the directory if necessary.
      *
-     * @throws StorageException if it is locked, belongs to somebody else, is damaged, or was written by a newer version;
-     *     the message is one line for the user
+     * @throws StorageException if the directory is locked, belongs to another node, is corrupt, or was written by a
+     *     newer release; the message is a single line for the user
      */
     public static Storage open(Path dir, Identity identity, StorageConfig config) {
         return open(dir, identity, config, DiskFaults.NONE);
     }
 
-    /** As above, on a disk that may be broken on purpose. */
+    /** Opens or creates the storage in a data directory, with a hook that can inject disk faults. */
     public static Storage open(Path dir, Identity identity, StorageConfig config, DiskFaults faults) {
         return open(dir, identity, config, new XodusFiles(dir.resolve("env"), faults));
     }
@@ -100,9 +101,10 @@ public final class Storage implements Store {
     }
 
     /**
-     * As above, but logs and tables are in memory: after each start every replica that ever promised something is forgetful.
+     * Opens a storage whose logs and tables are in memory; only the hard state and metadata are in the directory. After
+     * a restart, every replica that has stored hard state is marked as recovering.
      *
-     * @param maxBytes for logs and tables; {@link #freeBytes} says what is left of it
+     * @param maxBytes the memory budget for logs and tables; {@link #freeBytes} returns the unused part
      */
     public static Storage openForgetful(
             Path dir, Identity identity, StorageConfig config, long maxBytes, DiskFaults faults) {
@@ -121,9 +123,9 @@ public final class Storage implements Store {
     }
 
     /**
-     * Opens a storage on a disk in memory; see {@link MemoryDisk} for its faults.
+     * Opens a storage on a simulated disk. See {@link MemoryDisk} for the faults that can be injected.
      *
-     * @param incarnation for a new disk; otherwise the stored one stays
+     * @param incarnation the incarnation to use if the disk is new; otherwise the stored one is retained
      */
     public static Storage inMemory(MemoryDisk disk, Identity identity, long incarnation, StorageConfig config) {
         Engine engine = disk.engine();
@@ -133,7 +135,7 @@ public final class Storage implements Store {
         return storage;
     }
 
-    // ---- start
+    // ---- startup
 
     private void start(HardStateFile found, Identity identity, long newIncarnation) {
         byte[] row = state.get(META, IDENTITY_KEY);
@@ -157,7 +159,7 @@ public final class Storage implements Store {
         if (row != null && records.format(row) <= Format3.FORMAT) {
             new Format3(state, records, fence).takeOver(segments, witness.mark());
         }
-        fence.upgrade(); // last: until then all that is done to older directories is done again
+        fence.upgrade(); // Must come last: until then, a restart repeats all upgrade steps.
         loadGroups();
         recover();
         if (row == null) {
@@ -219,12 +221,17 @@ public final class Storage implements Store {
         return StorageException.copyFromOthers(fence.identity().nodeName(), Path.of(where, "env"));
     }
 
-    /** @param file that can't be read and without which the node may break its word */
+    /**
+     * Creates the exception that reports the loss of a file without which the node could violate Raft's guarantees, for
+     * example by voting twice.
+     *
+     * @param file the name of the unreadable file in the data directory
+     */
     public StorageException forgot(String file) {
         return StorageException.forgot(fence.identity().nodeName(), Path.of(where, file));
     }
 
-    // ---- reading at start
+    // ---- restoring groups at startup
 
     @Override
     public Restored restore(int groupId) {
@@ -276,7 +283,10 @@ public final class Storage implements Store {
         }
     }
 
-    /** Received snapshots become the state, durably, before the log says that it begins behind them. */
+    /**
+     * Installs the received snapshots and makes them durable. This must happen before the log records that it starts
+     * after them.
+     */
     private void install(List<Save> saves) {
         if (saves.stream().anyMatch(save -> save.install() != null)) {
             inTransaction = true;
@@ -318,7 +328,7 @@ public final class Storage implements Store {
         });
     }
 
-    /** Makes durable what was applied; waits for it. */
+    /** Flushes all applied changes and waits until they are durable. */
     void flush() {
         write(state::sync);
     }
@@ -346,13 +356,13 @@ public final class Storage implements Store {
         group.lastAppliedTerm = term;
     }
 
-    // ---- members
+    // ---- membership
 
     /**
-     * Makes a replica of a group that others began, before it is started for the first time; durable on return. It
-     * waits there until the group's members name it.
+     * Creates a replica that joins an existing group. Call this before the replica is first started; the change is
+     * durable on return. The replica then waits until the group's membership includes it.
      *
-     * @param replica a number that no replica of the group ever had on this node, drawn at random: not 0 (HAZARDS M6)
+     * @param replicaId a random, nonzero id that no replica of this group has ever had on this node (HAZARDS M6)
      */
     public void join(int groupId, long replica) {
         check();
@@ -364,7 +374,7 @@ public final class Storage implements Store {
         }
     }
 
-    /** Beside the state machine's own tables, so that they are in its snapshots. */
+    /** Stores the group's membership in a table next to the state machine's tables, so that snapshots include it. */
     @Override
     public void members(int groupId, Members members) {
         group(groupId).tables.table(MEMBERS).put(IDENTITY_KEY, records.bytes(members.toBytes()));
@@ -385,7 +395,7 @@ public final class Storage implements Store {
 
     // ---- tables and snapshots
 
-    /** The tables of a group; a new group's begin empty. */
+    /** Returns the tables of a group. The tables of a new group are empty. */
     public Tables tables(int groupId) {
         check();
         return group(groupId).tables;
@@ -395,7 +405,10 @@ public final class Storage implements Store {
         return state;
     }
 
-    /** Called before each write to a group's tables. */
+    /**
+     * Checks that a transaction is active, and writes the group's metadata row if it has changed. Called before each
+     * write to the group's tables.
+     */
     void writing(Group group) {
         if (!inTransaction) {
             check();
@@ -451,17 +464,19 @@ public final class Storage implements Store {
         saveApplied(group, index, term);
     }
 
-    /** The table's rows will be deleted, some with each apply. */
+    /** Schedules a table for incremental deletion. Each {@link #apply} deletes some of its rows. */
     void discard(String table) {
         garbage.add(table);
     }
 
     /**
-     * Housekeeping, to be called about every second when nothing else is to be done: deletes rows of dropped tables, has
-     * what changed in memory written, lets the engine's cleaner work, and takes back snapshots that nobody has read for too long: as long as one is open, the disk
-     * space of everything rewritten since can't be reused (HAZARDS D16). Reading such a one gives null.
+     * Performs housekeeping, and should be called about once per second when the node is otherwise idle. It deletes
+     * rows of dropped tables, flushes the memtable, runs the engine's cleaner, and closes snapshots that have not been
+     * read for too long, because an open snapshot prevents reuse of the disk space of every row overwritten since it
+     * was opened (HAZARDS D16). Reading such a snapshot returns null.
      *
-     * @param nowMs monotonic time in ms; a snapshot's time begins with the first call after it was opened or read
+     * @param nowMs the monotonic time in ms; a snapshot's idle time starts with the first call after it was opened or
+     *     read
      */
     public void maintain(long nowMs) {
         check();
@@ -481,7 +496,7 @@ public final class Storage implements Store {
 
     // ---- groups
 
-    /** Ids of all groups with something stored. */
+    /** Returns the ids of all groups that have stored data. */
     public List<Integer> groups() {
         return List.copyOf(groups.keySet());
     }
@@ -496,8 +511,8 @@ public final class Storage implements Store {
     }
 
     /**
-     * Forgets a group: durable on return, its rows are deleted with later applies. A crash in between leaves all of it, or a
-     * replica that knows that it has forgotten.
+     * Removes a group. The removal is durable on return, and later applies delete the group's rows. A crash during the
+     * call leaves either the complete group or a replica that is marked as recovering.
      */
     public void remove(int groupId) {
         check();
@@ -521,23 +536,29 @@ public final class Storage implements Store {
         }
     }
 
-    /** The number by which the group's members know the replica here; 0 if it began the group, or is not here. */
+    /**
+     * Returns the id by which the group's members identify the local replica. Returns 0 if the replica is a founding
+     * member or does not exist.
+     */
     public long replica(int groupId) {
         return fence.replica(groupId);
     }
 
-    /** True if the group may have promised more than is stored here. */
+    /** Returns true if the group's replica may have lost data that it acknowledged and has not caught up yet. */
     public boolean isForgetful(int groupId) {
         HardStateFile.Promise promise = fence.promise(groupId);
         return promise != null && promise.forgetful();
     }
 
-    /** Small facts of the node itself. */
+    /** Returns the store for the node's own small metadata values. */
     public NodeMetadata facts() {
         return facts;
     }
 
-    /** Chosen at random when the directory was made; another one means another replica (HAZARDS D11). */
+    /**
+     * Returns the random id that was chosen when the data directory was created. A different incarnation means a
+     * different replica (HAZARDS D11).
+     */
     public long incarnation() {
         return fence.incarnation();
     }
@@ -552,12 +573,12 @@ public final class Storage implements Store {
                 usage.cleanedBytes());
     }
 
-    /** Bytes that the disk, or the memory in its place, can still take (HAZARDS D12). */
+    /** Returns the free disk space in bytes, or the remaining memory budget for in-memory storage (HAZARDS D12). */
     public long freeBytes() {
         return engine.freeBytes();
     }
 
-    // ---- failure and end
+    // ---- failure and shutdown
 
     void check() {
         if (failure != null) {
@@ -565,7 +586,7 @@ public final class Storage implements Store {
         }
     }
 
-    /** Notes the first failure; everything after it fails, too. */
+    /** Records the first failure, after which every operation fails, and returns the exception to throw. */
     StorageException fail(Throwable e) {
         if (failure == null) {
             failure = Objects.requireNonNull(e);
@@ -576,7 +597,10 @@ public final class Storage implements Store {
                 : new StorageException("the storage in " + where + " failed: " + reason(e), e);
     }
 
-    /** What was saved is durable already; the state is made so, too, so that the next start has less to do. */
+    /**
+     * Closes the storage. Saved data is already durable; the tables are flushed as well, so that the next startup has
+     * less to replay.
+     */
     @Override
     public void close() {
         sources.forEach(SnapshotSource::close);
@@ -585,13 +609,13 @@ public final class Storage implements Store {
             try {
                 flush();
             } catch (StorageException e) {
-                // The journal has it.
+                // The next startup restores the unflushed changes from the write-ahead log.
             }
         }
         try {
             opened.close();
         } catch (Exception e) {
-            // What was promised is durable already.
+            // All acknowledged writes are already durable.
         }
         if (failure == null) {
             failure = new IllegalStateException("it is closed");

@@ -1,14 +1,16 @@
 package kvctl.storage;
 
 /**
- * Limits of a storage.
+ * The tuning parameters and limits of a {@link Storage}.
  *
- * @param cacheBytes memory for the cache of disk pages, filled as pages are read; from 1 MiB
- * @param lockWaitMs how long to wait for the lock of the directory, in ms, so that a restart right after a kill succeeds
- * @param snapshotMaxMs how long a snapshot may go unread, in ms, before {@link Storage#maintain} takes it back
- *     (HAZARDS D16); a long transfer that gets on is never made to begin again (S6)
- * @param dropRowsPerCommit rows of dropped tables and logs that one apply deletes, so that no turn is held up by them
- * @param segmentBytes of the journal's files; the largest entry, a value of 4 MiB with its key, must fit in one
+ * @param cacheBytes the size of the page cache, which fills as pages are read; at least 1 MiB
+ * @param lockWaitMs how long to wait for the directory lock, so that a restart right after a kill succeeds
+ * @param snapshotIdleTimeoutMs how long a snapshot may go unread before {@link Storage#runMaintenance} closes it
+ *     (HAZARDS D16); a long transfer that makes progress is never forced to restart (S6)
+ * @param dropRowsPerCommit the maximum number of rows of dropped tables and logs that one apply deletes, so that
+ *     deletion does not stall the event loop
+ * @param segmentBytes the size of each write-ahead log segment; the largest entry, a 4 MiB value with its key, must fit
+ *     in one
  */
 public record StorageConfig(
         long cacheBytes, int lockWaitMs, long snapshotMaxMs, int dropRowsPerCommit, int segmentBytes) {
@@ -25,12 +27,15 @@ public record StorageConfig(
         }
     }
 
-    /** Changes that gather before they are taken to the engine: it writes a part of its tree anew each time, however few they are. */
+    /**
+     * Returns the memtable size that triggers a flush. Changes are batched because each flush rewrites part of the
+     * engine's tree, however few rows it has.
+     */
     long gatheredBytes() {
         return Math.max(2 << 20, Math.min(8 << 20, cacheBytes / 4));
     }
 
-    /** Memory for the lengths of rows, which save many looks into the pages. */
+    /** Returns the memory budget of the {@link RowSizeCache}, which avoids many page reads. */
     long lengthBytes() {
         return cacheBytes / 6;
     }

@@ -4,8 +4,8 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.Path;
 
 /**
- * The disk, or what it holds, can't be trusted or used. Fatal: the caller stops the node and never tries again
- * (HAZARDS D8). The message is one line for a user.
+ * Signals that the disk or its contents cannot be trusted or used. The error is fatal: the caller stops the node and
+ * never retries (HAZARDS D8). The message is a single line for the user.
  */
 public final class StorageException extends RuntimeException {
     public StorageException(String message) {
@@ -16,7 +16,10 @@ public final class StorageException extends RuntimeException {
         super(message, cause);
     }
 
-    /** How a node does without its tables; whoever follows it must not lose the last good copy. */
+    /**
+     * Returns the message suffix that explains how to rebuild a node's tables from the other nodes. The advice must
+     * never lead the user to destroy the last good copy.
+     */
     static String copyFromOthers(String node, Path env) {
         return "; 'kvctl cluster repair " + node
                 + "' makes the node copy its tables from the others. For a node that kvctl"
@@ -24,7 +27,12 @@ public final class StorageException extends RuntimeException {
                 + " away (keep it) and start the node again";
     }
 
-    /** @param file of a node's directory without which it may break its word */
+    /**
+     * Creates the exception that reports the loss of a file without which the node could violate Raft's guarantees, for
+     * example by voting twice.
+     *
+     * @param file the corrupt or missing file in the node's data directory
+     */
     public static StorageException forgot(String node, Path file) {
         return new StorageException(file + " is damaged or missing, so " + node + " may have forgotten a vote"
                 + beginAnew(node, file.getParent()));
@@ -36,10 +44,10 @@ public final class StorageException extends RuntimeException {
                 + dir + " and the file 'origin' in it or next to it, and start the node again";
     }
 
-    /** The first line of what went wrong. */
+    /** Returns a one-line description of a failure. */
     static String reason(Throwable e) {
         if (e instanceof AccessDeniedException denied) {
-            return "permission denied for " + denied.getFile(); // Its message is only the name of the file.
+            return "permission denied for " + denied.getFile(); // The exception's own message is only the file name.
         }
         String text = e.getMessage() == null ? e.toString() : e.getMessage();
         return text.lines().findFirst().orElse(text);

@@ -5,17 +5,26 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 
-/** Tables that nothing refers to any more, deleted some rows at a time, so that no turn is held up by them. */
+/**
+ * Deletes unreferenced tables incrementally, a limited number of rows at a time, so that deletion does not stall the
+ * event loop.
+ */
 final class TableGarbageCollector {
     private static final byte[] FIRST = new byte[0];
 
-    /** Where one call stops, too, since it has to read what it deletes. */
+    /**
+     * The maximum number of bytes deleted per call. A row limit alone is not enough, because rows have to be read to be
+     * deleted.
+     */
     static final long MOST_BYTES = 8 << 20;
 
     private final StateStore state;
     private final Deque<String> tables = new ArrayDeque<>();
 
-    /** In the first of them; what is before it was deleted, and would be read again until the engine knows. */
+    /**
+     * The key at which deletion resumes in the first queued table. Earlier rows are already deleted, but a scan would
+     * read them again until the deletions are flushed to the engine.
+     */
     private byte[] from = FIRST;
 
     TableGarbageCollector(StateStore state) {
@@ -30,7 +39,7 @@ final class TableGarbageCollector {
         return tables.isEmpty();
     }
 
-    /** Inside a transaction. */
+    /** Deletes up to {@code maxRows} rows from the first queued table. Must be called inside a transaction. */
     void deleteSome(int atMost) {
         if (tables.isEmpty() || atMost == 0) {
             return;

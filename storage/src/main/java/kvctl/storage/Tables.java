@@ -5,9 +5,10 @@ import java.util.Map;
 import kvctl.raft.StateMachine;
 
 /**
- * The tables of one group's state machine, and how far the log is applied to them. Inside {@link Storage#apply} and
- * {@link Storage#save} they read what that transaction wrote, outside they read the last commit; only inside they can be
- * written. Used by the storage's one thread; arrays passed in or handed out must not be changed by either side.
+ * The tables of one group's state machine, together with the index of the last entry applied to them. Inside
+ * {@link Storage#apply} and {@link Storage#save}, reads see the writes of the current transaction. Outside, reads see
+ * the last commit and writes are not allowed. Only the storage's owning thread may use this class, and neither side may
+ * modify an array after passing or receiving it.
  */
 public final class Tables {
     private final Storage storage;
@@ -19,12 +20,14 @@ public final class Tables {
         this.group = group;
     }
 
-    /** Another number as soon as an installed snapshot has replaced the content. */
+    /** Returns the generation of the tables, which changes whenever an installed snapshot replaces their content. */
     public long generation() {
         return group.stateGeneration;
     }
 
-    /** A handle that stays valid, also when an installed snapshot replaces the content. */
+    /**
+     * Returns a handle to the named table. The handle stays valid even when an installed snapshot replaces the content.
+     */
     public Table table(String name) {
         if (name.isEmpty() || name.length() > 100) {
             throw new IllegalArgumentException("a table's name has 1 to 100 characters");
@@ -32,38 +35,46 @@ public final class Tables {
         return tables.computeIfAbsent(name, Table::new);
     }
 
-    /** Index of the last entry whose effects are in the tables; 0 for a new group. */
+    /** Returns the index of the last entry that was applied to the tables, or 0 for a new group. */
     public long lastApplied() {
         return group.lastApplied;
     }
 
-    /** Term of that entry; 0 for a new group. */
+    /** Returns the term of the last entry that was applied to the tables, or 0 for a new group. */
     public long lastAppliedTerm() {
         return group.lastAppliedTerm;
     }
 
-    /** Notes, in the same transaction as the effects, that they include all entries up to this one (HAZARDS D1). */
+    /**
+     * Records that all entries up to this one have been applied, in the same transaction as their effects (HAZARDS D1).
+     */
     public void applied(long index, long term) {
         storage.writing(group);
         storage.saveApplied(group, index, term);
     }
 
-    /** An unchanging view of all tables as of the last commit; not inside a transaction. Close it. */
+    /**
+     * Opens a snapshot of all tables as of the last commit, for sending to another replica. Must be called outside a
+     * transaction, and the caller must close the snapshot.
+     */
     public StateMachine.Source openSnapshot() {
         return storage.openSnapshot(group);
     }
 
-    /** As above, to be read table by table. Not inside a transaction. */
+    /**
+     * Opens an immutable view of the last commit, for scanning individual tables. Must be called outside a transaction,
+     * and the caller must close the view.
+     */
     public TablesView openView() {
         return storage.openView(group);
     }
 
-    /** Begins to receive a snapshot beside the tables, which stay as they are until it is installed. */
+    /** Starts receiving a snapshot. The current tables are unchanged until the snapshot is installed. */
     public StateMachine.Sink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
         return storage.receiveSnapshot(group, lastIncludedIndex, lastIncludedTerm);
     }
 
-    /** Rows of bytes in the unsigned order of their keys. */
+    /** A table of byte-array rows, sorted by key in unsigned byte order. */
     public final class Table {
         private final String name;
         private long generation = -1;
@@ -82,7 +93,7 @@ public final class Tables {
             return full;
         }
 
-        /** @return the value or null */
+        /** Returns the value of the key, or null if the row does not exist. */
         public byte[] get(byte[] key) {
             try {
                 return storage.state().get(full(), key);
@@ -91,7 +102,9 @@ public final class Tables {
             }
         }
 
-        /** @return bytes of the value, which is not read for that; -1 if there is none */
+        /**
+         * Returns the length of the key's value in bytes without reading the value, or -1 if the row does not exist.
+         */
         public int length(byte[] key) {
             try {
                 return storage.state().length(full(), key);
@@ -100,7 +113,11 @@ public final class Tables {
             }
         }
 
-        /** @throws IllegalStateException outside {@link Storage#apply} */
+        /**
+         * Inserts or replaces a row.
+         *
+         * @throws IllegalStateException if called outside {@link Storage#apply}
+         */
         public void put(byte[] key, byte[] value) {
             storage.writing(group);
             try {
@@ -111,8 +128,10 @@ public final class Tables {
         }
 
         /**
-         * @return false if there was no such row
-         * @throws IllegalStateException outside {@link Storage#apply}
+         * Deletes a row.
+         *
+         * @return false if the row did not exist
+         * @throws IllegalStateException if called outside {@link Storage#apply}
          */
         public boolean delete(byte[] key) {
             storage.writing(group);
@@ -123,7 +142,10 @@ public final class Tables {
             }
         }
 
-        /** Visits rows from {@code from} on, inclusive, until the visitor has enough; it must not write. */
+        /**
+         * Visits rows in key order, starting at {@code from} (inclusive), until the visitor returns false. The visitor
+         * must not write.
+         */
         public void scan(byte[] from, RowVisitor visitor) {
             try {
                 storage.state().scan(full(), from, visitor);
@@ -132,7 +154,10 @@ public final class Tables {
             }
         }
 
-        /** Visits up to {@code limit} rows from {@code from} on, inclusive; the visitor must not write. */
+        /**
+         * Visits up to {@code limit} rows in key order, starting at {@code from} (inclusive). The visitor must not
+         * write.
+         */
         public void scan(byte[] from, int limit, RowVisitor visitor) {
             if (limit <= 0) {
                 return;

@@ -1,8 +1,8 @@
 package kvctl.storage;
 
 /**
- * A group's {@link Tables} as they were at one commit, to be read in any order. What is overwritten meanwhile keeps its
- * place on the disk or in memory: close it soon.
+ * An immutable view of a group's {@link GroupTables} as of one commit, which can be read in any order. Rows that are
+ * overwritten while the view is open continue to occupy disk space or memory, so close the view promptly.
  */
 public final class TablesView implements AutoCloseable {
     private final Storage storage;
@@ -15,7 +15,7 @@ public final class TablesView implements AutoCloseable {
         this.prefix = prefix;
     }
 
-    /** Visits rows of a table from {@code from} on, inclusive, until the visitor has enough. */
+    /** Visits a table's rows in key order, starting at {@code from} (inclusive), until the visitor returns false. */
     public void scan(String table, byte[] from, RowVisitor visitor) {
         storage.check();
         try {

@@ -12,17 +12,21 @@ import java.util.concurrent.atomic.AtomicIntegerArray;
 import java.util.zip.CRC32C;
 
 /**
- * What a file of the log says of itself behind its last byte: how far it was synced, and the CRC32C of each page up to there.
- * Xodus has no checksums of its own, and can't tell what was torn by a power cut from what was promised (HAZARDS D5, D10).
+ * The checksum trailer at the end of a Xodus log file. It records how much of the file was synced, and the CRC32C of
+ * each page up to that point. Xodus has no checksums of its own and cannot distinguish a write torn by a power failure
+ * from corruption of synced data (HAZARDS D5, D10).
  *
- * <p>It is written before each sync and made durable by it, together with the bytes that it is about, to two slots in turn. So
- * after a power cut the newest trailer that the bytes agree with is that of the last sync, or of one that nobody was told of.
- * Thread-safe for one writer and many readers.
+ * <p>A trailer is written before each sync, alternating between two slots, and that sync makes it durable together with
+ * the data that it describes. After a power failure, the newest trailer that matches the data therefore belongs either
+ * to the last successful sync or to a later sync that was never acknowledged. Thread-safe for one writer and many
+ * readers.
  */
 final class Trailer {
     static final int PAGE_BYTES = 64 << 10;
 
-    /** A slot is a block of the disk of its own, and its content fits in a sector, which is written as a whole or not at all. */
+    /**
+     * Each trailer slot occupies its own disk block. Its content fits in one sector, which the disk writes atomically.
+     */
     private static final int SLOT_BYTES = 4 << 10;
 
     static final int BYTES = 2 * SLOT_BYTES;
@@ -36,12 +40,12 @@ final class Trailer {
     private int length;
     private int tail;
 
-    /** Of a file that was never synced. */
+    /** Creates the trailer of a file that has never been synced. */
     Trailer(long address) {
         this.address = address;
     }
 
-    /** The trailers in a file that can be read, the newest first; none in a file that was never synced. */
+    /** Returns the readable trailers of a file, newest first. The list is empty if the file has never been synced. */
     static List<Trailer> read(Path path, long address) throws IOException {
         List<Trailer> trailers = new ArrayList<>();
         try (RandomAccessFile file = new RandomAccessFile(path.toFile(), "r")) {
@@ -76,7 +80,7 @@ final class Trailer {
         return trailer;
     }
 
-    /** Writes the next one to the file; durable with the file's next sync. */
+    /** Writes the next version of the trailer to the file. It becomes durable with the file's next sync. */
     void write(RandomAccessFile file, int syncedLength, int tailSum) throws IOException {
         number++;
         length = syncedLength;
@@ -99,22 +103,27 @@ final class Trailer {
         file.write(content.array());
     }
 
-    /** True if there was none before, so that no sync of the file was known to succeed. */
+    /**
+     * Returns true if this is the file's first trailer, in which case no sync of the file is known to have succeeded.
+     */
     boolean isFirst() {
         return number == 1;
     }
 
-    /** Bytes of the log in the file as of its last sync. */
+    /** Returns the number of log bytes in the file as of its last sync. */
     int length() {
         return length;
     }
 
-    /** Gives up what is behind; the file learns of it with the next trailer. */
+    /** Reduces the synced length in memory. The file is updated when the next trailer is written. */
     void cutAt(int soundLength) {
         length = soundLength;
     }
 
-    /** Up to there the log can be whole: behind it, no page is as it was when it was synced. */
+    /**
+     * Returns the length up to the end of the last page whose checksum matches. All synced pages beyond that length are
+     * corrupt.
+     */
     int soundLength(Path path) throws IOException {
         return Math.min(length, soundPages(path).length() * PAGE_BYTES);
     }
@@ -137,12 +146,12 @@ final class Trailer {
         return sound;
     }
 
-    /** True if the full page is what it was. */
+    /** Returns true if a full page matches its recorded checksum. */
     boolean matches(int page, byte[] bytes, int offset) {
         return pages.get(page) == sum(bytes, offset, PAGE_BYTES);
     }
 
-    /** Notes the sum of a page that is full now. */
+    /** Records the checksum of a page that has just been filled. */
     void page(int page, int sum) {
         pages.set(page, sum);
     }

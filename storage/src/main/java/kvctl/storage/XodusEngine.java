@@ -26,14 +26,17 @@ import jetbrains.exodus.log.Log;
 import jetbrains.exodus.log.LogConfig;
 
 /**
- * {@link Engine} on Xodus: one environment, one table per Xodus store, exclusive transactions of one writer, so that a commit
- * never meets a conflict and no transaction body runs twice (HAZARDS D6).
+ * A {@link StorageEngine} backed by Xodus, with one environment and one Xodus store per table. A single writer uses
+ * exclusive transactions, so a commit never conflicts and no transaction body runs twice (HAZARDS D6).
  */
 final class XodusEngine implements Engine {
-    /** Percent of the files that are in use. The cleaner competes with the writer, and disk is cheaper than turns. */
+    /**
+     * The cleaner runs when the percentage of live data in the files falls below this value. The value is low because
+     * the cleaner competes with the writer, and disk space is cheaper than latency.
+     */
     private static final int LEAST_USE = 33;
 
-    /** With less than this left on the disk, the cleaner gives back what it can. */
+    /** When free disk space falls below this value, the cleaner reclaims space aggressively. */
     private static final long SCARCE_BYTES = 128 << 20;
 
     private static final int LEAST_USE_WHEN_SCARCE = 85;
@@ -41,10 +44,10 @@ final class XodusEngine implements Engine {
     private final XodusFiles files;
     private final EnvironmentImpl env;
 
-    /** Of the thread that reads; null: begun when it is needed. */
+    /** The read-only transaction of the reading thread, or null until the next read starts one. */
     private Transaction read;
 
-    /** As of that transaction. */
+    /** The stores opened in the current read transaction, by table name. */
     private final Map<String, Store> stores = new HashMap<>();
 
     private volatile boolean scarce;
@@ -66,7 +69,7 @@ final class XodusEngine implements Engine {
         }
     }
 
-    /** What Xodus says where its own files make no sense to it, or are missing. */
+    /** Converts a Xodus exception, which indicates corrupt or missing files, to a fatal corruption error. */
     private RuntimeException damaged(Path dir, RuntimeException e) {
         files.check();
         return files.damaged(dir + " is damaged or incomplete (" + StorageException.reason(e) + ")");
@@ -84,26 +87,26 @@ final class XodusEngine implements Engine {
         return new EnvironmentConfig()
                 .setMemoryUsage(config.cacheBytes())
                 .setLogCacheShared(false)
-                .setLogDurableWrite(false) // synced by name, see sync()
-                .setLogFileSize(XodusFiles.FILE_BYTES >> 10) // in KiB; a value of 4 MiB must fit
+                .setLogDurableWrite(false) // Syncs are explicit; see sync().
+                .setLogFileSize(XodusFiles.FILE_BYTES >> 10) // In KiB; a 4 MiB value must fit.
                 .setLogCachePageSize(Trailer.PAGE_BYTES)
                 .setManagementEnabled(false)
                 .setEnvGatherStatistics(false)
-                .setEnvMonitorTxnsExpirationTimeout(0) // it would end the read transaction of an idle node
+                .setEnvMonitorTxnsExpirationTimeout(0) // The monitor would abort an idle node's read transaction.
                 .setEnvCloseForcedly(true)
                 .setEnvTxnReplayMaxCount(0)
                 .setGcMinUtilization(LEAST_USE)
-                .setGcStartIn(scarce ? 0 : 10_000) // ms; it begins with reading everything
-                .setGcRunEvery(10) // s; also when nothing is written any more
-                .setGcTransactionTimeout(10); // ms that the cleaner may hold up the writer
+                .setGcStartIn(scarce ? 0 : 10_000) // In ms; the cleaner starts by reading all data.
+                .setGcRunEvery(10) // In seconds; also runs when there are no writes.
+                .setGcTransactionTimeout(10); // How long the cleaner may block the writer, in ms.
     }
 
-    /** Where Xodus's log of bytes ends. */
+    /** Returns the end address of the Xodus log. */
     long position() {
         return env.getLog().getHighAddress();
     }
 
-    // ---- the thread that reads
+    // ---- reader thread
 
     @Override
     public byte[] get(String table, byte[] key) {
@@ -139,7 +142,7 @@ final class XodusEngine implements Engine {
         return reading(() -> env.getAllStoreNames(reader()));
     }
 
-    /** Null if there is no such table. */
+    /** Returns the Xodus store of a table, or null if the table does not exist. */
     private Store store(String table) {
         Transaction txn = reader();
         Store store = stores.get(table);
@@ -159,7 +162,10 @@ final class XodusEngine implements Engine {
         return read;
     }
 
-    /** As long as a transaction is open, the files that the cleaner is done with stay. */
+    /**
+     * Ends the current read transaction. An open transaction prevents the deletion of files that the cleaner has
+     * emptied.
+     */
     @Override
     public void refresh() {
         stores.clear();
@@ -205,7 +211,7 @@ final class XodusEngine implements Engine {
         }
     }
 
-    // ---- the thread that writes
+    // ---- writer thread
 
     @Override
     public synchronized void write(Memtable changes) {
@@ -256,7 +262,7 @@ final class XodusEngine implements Engine {
                     .setGcRunPeriod(scarce ? 500 : 5_000)
                     .setGcFilesDeletionDelay(scarce ? 0 : 5_000);
         }
-        boolean rests = scarce && views.get() > 0; // Views hold all files: the cleaner would only fill the disk.
+        boolean rests = scarce && views.get() > 0; // Open views pin all files, so cleaning would only fill the disk.
         if (rests && !env.getGC().isSuspended()) {
             env.suspendGC();
         } else if (!rests && env.getGC().isSuspended()) {
@@ -276,7 +282,10 @@ final class XodusEngine implements Engine {
         }
     }
 
-    /** A Patricia tree finds random keys several times faster; the log is only appended to, which suits a B+tree. */
+    /**
+     * Returns the tree type for a table. State machine tables use a Patricia tree, which finds random keys several
+     * times faster. All others, including the append-only logs of old formats, use a B+tree.
+     */
     private static StoreConfig kind(String table) {
         return table.startsWith(Group.TABLES)
                 ? StoreConfig.WITHOUT_DUPLICATES_WITH_PREFIXING
