@@ -19,24 +19,30 @@ import jetbrains.exodus.io.RemoveBlockType;
 import jetbrains.exodus.log.LogUtil;
 
 /**
- * The files under Xodus, which sees them as one log of bytes with addresses. Takes the place of its own writer, which
- * ignores that an interrupt closed the file before the sync, only warns where a directory can't be synced, goes on after
- * a failed write, and has no checksums (HAZARDS D3, D5, D8, D9).
+ * The file I/O layer for Xodus, which treats the files as one addressable log of bytes. It replaces Xodus's own writer,
+ * which ignores that an interrupt closed the file before a sync, only warns if a directory cannot be synced, continues
+ * after a failed write, and has no checksums (HAZARDS D3, D5, D8, D9).
  *
- * <p>Here every failure is remembered, whichever thread met it (the cleaner writes, too), and all later writes and syncs
- * fail with it. {@link RandomAccessFile} and {@code FileDescriptor.sync} take no notice of interrupts. Every full page is
- * verified when it is read. Thread-safe as Xodus needs it: many readers, writers one at a time.
+ * <p>This class records a failure on any thread (the cleaner also writes) and fails all later writes and syncs with it.
+ * It uses {@link RandomAccessFile} and {@code FileDescriptor.sync}, which ignore interrupts. Every full page is
+ * verified when it is read. It is thread-safe as Xodus requires: many concurrent readers, and one writer at a time.
  */
 final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFaults {
-    /** The largest row must fit (a value of 4 MiB); the cleaner holds up the writer while it does one file. */
+    /**
+     * The size of a Xodus log file. It must fit the largest row (a 4 MiB value), but stay small because the cleaner
+     * blocks the writer while it processes one file.
+     */
     static final int FILE_BYTES = 9 << 19;
 
     private static final int PAGE_BYTES = Trailer.PAGE_BYTES;
 
-    /** Beside the files, while one is damaged: where. */
+    /** The name of the marker file that records the location of a corrupt page. */
     private static final String DAMAGED = "damaged";
 
-    /** A disk is not filled in that time, and asking takes as long as a good part of a turn. */
+    /**
+     * How long the free disk space is cached. A disk does not fill up in this time, and querying it takes a significant
+     * part of an event-loop iteration.
+     */
     private static final long ASK_EVERY_NS = 100_000_000;
 
     private final Path dir;
@@ -55,10 +61,10 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
     private FileBlock block;
     private Trailer trailer;
 
-    /** Address after the last byte of the log. */
+    /** The address after the last byte of the Xodus log. */
     private volatile long written;
 
-    /** Over the bytes of the unfinished page. */
+    /** The running checksum of the partially written last page. */
     private final CRC32C pageCrc = new CRC32C();
 
     private final AtomicLong removedBytes = new AtomicLong();
@@ -78,7 +84,9 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         faults = hook;
     }
 
-    /** The hook that was set last; for the files beside these. */
+    /**
+     * Delegates to the current fault injection hook, so that the other files in the data directory use the same hook.
+     */
     @Override
     public void before(String call) throws IOException {
         faults.before(call);
@@ -89,27 +97,34 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         faults.around(call, body);
     }
 
-    /** Bytes that the disk can still take, as of the last 100 ms. Gives up the reserve if that is very little. */
+    /**
+     * Returns the free disk space in bytes, cached for up to 100 ms. Deletes the ballast file if the disk is almost
+     * full.
+     */
     long freeBytes() {
         long nowNs = System.nanoTime();
         if (nowNs - askedNs > ASK_EVERY_NS) {
             long free = dir.toFile().getUsableSpace();
-            boolean says = free > 0 || dir.toFile().getTotalSpace() > 0; // Some file systems don't.
+            boolean says = free > 0 || dir.toFile().getTotalSpace() > 0; // Some file systems do not report their size.
             if (says) {
                 reserve.look(free);
             }
             freeBytes = says ? free : Long.MAX_VALUE;
-            askedNs = nowNs; // last: the other thread may ask, too
+            askedNs = nowNs; // Set last, because another thread may read the cached value.
         }
         return faults.freeBytes(freeBytes);
     }
 
-    /** Of files that were deleted: that is how the cleaner gives space back. */
+    /** Returns the total size of the files deleted since startup, which is the space that the cleaner has reclaimed. */
     long removedBytes() {
         return removedBytes.get();
     }
 
-    /** @throws RuntimeException the first failure, if there was one */
+    /**
+     * Checks that no I/O failure has been recorded.
+     *
+     * @throws RuntimeException the first failure, if there was one
+     */
     void check() {
         RuntimeException first = failure;
         if (first != null) {
@@ -117,11 +132,11 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         }
     }
 
-    // ---- start
+    // ---- startup
 
     /**
-     * Finds the log's end: what the last sync made durable. Bytes behind it were promised to nobody, and a power cut may have
-     * torn them, so they are dropped; so is a last file that was never synced.
+     * Finds the end of the Xodus log as of the last durable sync. Later bytes were never acknowledged and may have been
+     * torn by a power failure, so they are dropped, as is a last file that was never synced.
      */
     void prepare() throws IOException {
         checkWhatWasDamaged();
@@ -130,7 +145,7 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         Trailer found = last < 0 ? null : lastTrailer(all.get(last));
         if (found == null && last > 0) {
             found = lastTrailer(all.get(--last));
-            if (found == null) { // A file is begun only when the one before it was synced.
+            if (found == null) { // A file is created only after the previous one has been synced.
                 throw new StorageException(path(all.get(last)) + " is not a complete file of this log; restore the "
                         + dir + " that belongs here");
             }
@@ -148,8 +163,9 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
     }
 
     /**
-     * What is read at the start is acted upon, and may be in the system's memory only: of a process that was killed, or one
-     * whose last sync failed, after which the system takes it for written.
+     * Rewrites and syncs the last file. The node acts on what it reads at startup, but that data may exist only in the
+     * page cache: either the previous process was killed, or its last sync failed and the operating system marked the
+     * pages as clean.
      */
     private void writeAgain(long address, Trailer last) {
         guard("sync", () -> {
@@ -166,7 +182,9 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         });
     }
 
-    /** Null if no sync of the file was ever done. */
+    /**
+     * Returns the trailer that describes the last durable sync of a file, or null if the file has never been synced.
+     */
     private Trailer lastTrailer(long address) throws IOException {
         List<Trailer> readable = Trailer.read(path(address), address);
         for (Trailer each : readable) {
@@ -177,7 +195,8 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         if (readable.isEmpty() || readable.get(0).isFirst()) {
             return null;
         }
-        // An older one was durable before the newest was written: something durable is damaged.
+        // No trailer matches, although an older one was durable before the newest was written, so synced data is
+        // corrupt.
         Trailer newest = readable.get(0);
         int sound = newest.soundLength(path(address));
         if (sound < newest.length()) {
@@ -187,12 +206,14 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         return newest;
     }
 
-    /** True if the end of the log was durable and is damaged; Xodus goes on with what is before it. */
+    /**
+     * Returns true if synced data at the end of the Xodus log is corrupt. Xodus then continues from the data before it.
+     */
     boolean lostEnd() {
         return lostEnd;
     }
 
-    // ---- what Xodus reads
+    // ---- reads by Xodus
 
     @Override
     public String getLocation() {
@@ -213,7 +234,7 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         return addresses(dir).stream().filter(address -> address >= from).toList();
     }
 
-    /** Where the files in the folder begin, in order. */
+    /** Returns the start addresses of the Xodus log files in a directory, in ascending order. */
     static List<Long> addresses(Path dir) {
         try (Stream<Path> paths = Files.list(dir)) {
             return paths.map(p -> p.getFileName().toString())
@@ -273,7 +294,7 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         }
     }
 
-    // ---- damage
+    // ---- corruption
 
     void node(String name) {
         node = name;
@@ -283,19 +304,22 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         try {
             Files.writeString(dir.resolve(DAMAGED), address + " " + position);
         } catch (IOException e) {
-            // Then the next start finds it when it reads that far.
+            // Without the marker file, the corruption is detected again when the page is next read.
         }
         return damaged(path(address) + " is damaged near byte " + position);
     }
 
-    /** Final, also for the thread that did not meet it. */
+    /** Records corruption as a fatal failure for all threads, and returns the exception to throw. */
     StorageException damaged(String what) {
         StorageException damage = new StorageException(what + StorageException.copyFromOthers(node, dir));
         failure = damage;
         return damage;
     }
 
-    /** A node that stopped at a damaged page must not start again to serve until it is read once more. */
+    /**
+     * Rechecks the page named in the corruption marker file, if there is one. A node that stopped on a corrupt page
+     * must not serve again until that page reads correctly.
+     */
     private void checkWhatWasDamaged() throws IOException {
         Path note = dir.resolve(DAMAGED);
         if (!Files.exists(note)) {
@@ -316,7 +340,7 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         Files.delete(note);
     }
 
-    // ---- what Xodus writes
+    // ---- writes by Xodus
 
     @Override
     public Block write(byte[] bytes, int off, int len) {
@@ -363,7 +387,7 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
             file = new RandomAccessFile(path(address).toFile(), "rw");
             trailerFile = new RandomAccessFile(path(address).toFile(), "rw");
             if (file.length() != FILE_BYTES + Trailer.BYTES) {
-                file.setLength(FILE_BYTES + Trailer.BYTES); // takes no room before it is written
+                file.setLength(FILE_BYTES + Trailer.BYTES); // The file is sparse, so unwritten parts use no disk space.
             }
             trailer = trailer(address);
             pageCrc.reset();
@@ -374,7 +398,7 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         return block;
     }
 
-    /** The bytes of the unfinished page; the next write goes behind them. */
+    /** Reads the partially written last page, and leaves the file pointer at its end for the next write. */
     private static byte[] tail(RandomAccessFile file, long length) throws IOException {
         byte[] tail = new byte[(int) (length % PAGE_BYTES)];
         file.seek(length - tail.length);
@@ -410,7 +434,7 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
     @Override
     public void truncateBlock(long blockAddress, long length) {
         closeQuietly(openForRead.remove(blockAddress));
-        syncDirectory(); // Files behind it that were removed must not come back.
+        syncDirectory(); // Later files that were deleted must not reappear after a crash.
         guard("truncate", () -> {
             try (RandomAccessFile each = new RandomAccessFile(path(blockAddress).toFile(), "rw")) {
                 byte[] tail = tail(each, length);
@@ -423,7 +447,7 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
 
     @Override
     public boolean lock(long timeout) {
-        return true; // the directory is locked by DirectoryLock
+        return true; // DirectoryLock has already locked the directory.
     }
 
     @Override
@@ -436,7 +460,10 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         return "";
     }
 
-    /** Ends reading; writing ends with {@link #close}, which both of Xodus's interfaces name the same. */
+    /**
+     * Closes the files that are open for reading. This is separate from {@link #close}, which both Xodus interfaces
+     * declare and which closes only the writer.
+     */
     void closeReaders() {
         openForRead.values().forEach(XodusFiles::closeQuietly);
         openForRead.clear();
@@ -447,7 +474,7 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
             try {
                 each.close();
             } catch (Exception e) {
-                // Nothing was buffered in it.
+                // The file has no buffered data to lose.
             }
         }
     }
@@ -466,12 +493,12 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         }
     }
 
-    /** As after a failure, also where this is not to blame. */
+    /** Turns all further writes into no-ops. Called after a fatal storage failure, even one that occurred elsewhere. */
     void abandon() {
         abandoned = true;
     }
 
-    /** After a failure: lets Xodus close and free its memory; its calls do nothing any more. */
+    /** Turns all further writes into no-ops if a failure was recorded, so that Xodus can close and free its memory. */
     void abandonIfFailed() {
         abandoned |= failure != null;
     }

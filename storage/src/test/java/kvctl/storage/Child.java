@@ -6,11 +6,13 @@ import java.util.ArrayList;
 import java.util.List;
 import kvctl.raft.Store.Save;
 
-/** A process of its own that holds a storage, for the tests that need one to lock a directory or to be killed. */
+/**
+ * A child process that holds a storage open, for tests that need another process to lock a directory or to be killed.
+ */
 final class Child {
     private Child() {}
 
-    /** Saves one entry after the other, and prints each index when it is durable, until it is killed. */
+    /** Saves entries until the process is killed, and prints the index of each entry once it is durable. */
     public static void main(String[] args) {
         Thread leash = new Thread(Child::endWithParent, "leash");
         leash.setDaemon(true);
@@ -29,19 +31,21 @@ final class Child {
         }
     }
 
-    /** The parent holds the other end of standard input: a test that is killed leaves nothing behind. */
+    /** Exits when the parent process closes standard input, so that a killed test does not leave an orphan process. */
     private static void endWithParent() {
         try {
             while (System.in.read() >= 0) {
-                // nothing is ever sent
+                // The parent never sends anything; wait for end of input.
             }
         } catch (IOException e) {
-            // the end, too
+            // An error also means that the parent has exited.
         }
         Runtime.getRuntime().halt(1);
     }
 
-    /** Its output goes to a file, where it is found also after the child was killed. */
+    /**
+     * Starts the child process. Its output is redirected to a file, so that it can be read after the process is killed.
+     */
     static Process start(Path dir, Path output) throws IOException {
         return java(Child.class, "-Xmx64m", dir.toString())
                 .redirectOutput(output.toFile())

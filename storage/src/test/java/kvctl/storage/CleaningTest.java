@@ -8,7 +8,7 @@ import static org.awaitility.Awaitility.await;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
-/** A disk with little room gets back what deletes no longer need (HAZARDS D12, D16). */
+/** Tests that the space of deleted rows is reclaimed when disk space is low (HAZARDS D12, D16). */
 class CleaningTest extends DiskFixture {
     private static final int ROWS = 12_000;
     private static final int ROW_BYTES = 4_000;
@@ -67,7 +67,7 @@ class CleaningTest extends DiskFixture {
         assertThat(full).isGreaterThan((long) ROWS * ROW_BYTES);
         write(0, ROWS / 3, true);
         assertThat(storage.tables(1).table("rows").get(bytes("key" + (ROWS - 1))))
-                .isNotNull(); // An idle node has read.
+                .isNotNull(); // Leaves a read transaction open, as on an idle node.
         awaitLessThan(full * 3 / 4);
     }
 

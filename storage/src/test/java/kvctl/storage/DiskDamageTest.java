@@ -24,14 +24,14 @@ import kvctl.raft.Store.Restored;
 import kvctl.raft.Store.Save;
 import org.junit.jupiter.api.Test;
 
-/** Files that were cut, flipped, replaced or rolled back (HAZARDS D4, D5, D10). */
+/** Tests recovery from files that were truncated, corrupted, replaced or rolled back (HAZARDS D4, D5, D10). */
 class DiskDamageTest extends DiskFixture {
     private static final int ENTRIES = 20;
     private static final int ROWS = 2_000;
 
     // ---- D4, D10
 
-    /** Thirty batches and a promise of another group. */
+    /** Writes thirty batches for group 1 and the hard state of group 2, then closes the storage. */
     private void write() {
         Storage storage = open(dir);
         for (int i = 0; i < 30; i++) {
@@ -90,14 +90,17 @@ class DiskDamageTest extends DiskFixture {
         again.save(append(1, List.of(Entry.command(again.restore(1).entries().size() + 1, 31, new byte[1 << 20]))));
     }
 
-    /** Also where a power cut left no mark: every byte is covered, but the last batch can't be told from a torn one. */
+    /**
+     * Corruption of any byte of the write-ahead log is detected, even if a power failure lost the durability mark. The
+     * exception is the last batch, which without the mark is indistinguishable from a torn write.
+     */
     @Test
     void D4_D10_noDamagedByteIsTakenForHealthy() throws IOException {
         write();
         int end = journalEnd(journal(dir));
         int lastBatch = 32 + 17;
         for (int i = 0; i <= 30; i++) {
-            int at = (end - 1) / 30 * i; // The last one is in the last batch.
+            int at = (end - 1) / 30 * i; // The last offset falls in the last batch.
             Path copy = killed();
             flip(journal(copy), at);
             boolean marked = i % 2 == 0 || at >= end - lastBatch;
@@ -197,7 +200,10 @@ class DiskDamageTest extends DiskFixture {
         assertThat(log(restored)).isEqualTo(log(entries(1, 10, 2)));
     }
 
-    /** What the user is told to do about a damaged page: other groups have used the journal since. */
+    /**
+     * Deletes the tables, as users are advised to do after page corruption, once another group has recycled the WAL
+     * segments that held this group's entries.
+     */
     @Test
     void D4_aLostStateIsNoticedAlsoWhereTheJournalHasNoEntriesOfTheGroup() throws IOException {
         Storage quiet = open(dir);
@@ -279,7 +285,10 @@ class DiskDamageTest extends DiskFixture {
         assertThatThrownBy(() -> open(copy)).hasMessageContaining("promises is damaged or missing");
     }
 
-    /** What waits for a majority beyond some segments is read and written again while the node runs. */
+    /**
+     * Entries that wait for a majority for several segments are read back and rewritten at runtime, which is when the
+     * corruption is found.
+     */
     @Test
     void D4_damageUnderARunningNodeIsNotTakenForTheEndOfTheJournal() throws IOException {
         StorageConfig small = new StorageConfig(8 << 20, 0, 1_000, 64, 256 << 10);
@@ -304,7 +313,7 @@ class DiskDamageTest extends DiskFixture {
         }
     }
 
-    /** A node that forgot which replicas it has would begin them anew, and vote. */
+    /** A node that lost track of its replicas would recreate them from scratch and could vote twice. */
     @Test
     void D11_aFactThatIsDamagedOrLostComesFromItsCopy() throws IOException {
         Storage storage = open(dir);
@@ -331,7 +340,10 @@ class DiskDamageTest extends DiskFixture {
 
     // ---- D5
 
-    /** Entries of 1 MiB, of which the state has all but the last: the journal begins long after the first. */
+    /**
+     * Saves 1 MiB entries and applies all but the last, so that the write-ahead log no longer contains the first
+     * entries.
+     */
     private void fill() {
         fill(1);
     }
@@ -406,7 +418,10 @@ class DiskDamageTest extends DiskFixture {
         assertThat(open(dir).restore(1).forgetful()).isFalse();
     }
 
-    /** All of it is there, or it is known that something is not, or it is refused in one line. */
+    /**
+     * Asserts that the data is complete, or the replica is marked as recovering, or the storage fails with a one-line
+     * message.
+     */
     private void assertNotTakenForHealthy(Path at, String what) {
         try {
             Storage storage = open(at);

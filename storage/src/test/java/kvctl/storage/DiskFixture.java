@@ -19,7 +19,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Storages in real directories whose calls to the operating system are counted, failed and cut short. */
+/**
+ * The base class for tests of storage in real directories. It records and fails I/O operations, and simulates crashes
+ * and corruption.
+ */
 abstract class DiskFixture {
     static final StorageConfig CONFIG = new StorageConfig(8 << 20, 0, 1_000, 64, 6 << 20);
 
@@ -27,14 +30,14 @@ abstract class DiskFixture {
     Path temp;
 
     final List<Storage> opened = new ArrayList<>();
-    /** Of the storage's own thread and of its second one. */
+    /** The names of the I/O operations performed by the storage's main and background threads. */
     final List<String> calls = Collections.synchronizedList(new ArrayList<>());
 
     Path dir;
 
     int copies;
 
-    /** Fails the call to the operating system with this number, counted from 0 since the last reset; -1 for none. */
+    /** The index of the I/O operation that fails, counted from 0 since the last reset, or -1 for none. */
     int failingCall = -1;
 
     @BeforeEach
@@ -75,12 +78,18 @@ abstract class DiskFixture {
         return lengths;
     }
 
-    /** What a killed process leaves: everything that reached the operating system. */
+    /**
+     * Returns a copy of the data directory as a killed process would leave it, with every write that reached the
+     * operating system.
+     */
     Path killed() throws IOException {
         return copy(dir);
     }
 
-    /** What a power cut leaves at worst: of the tables nothing that was not synced. */
+    /**
+     * Returns a copy of the data directory after a worst-case power failure, in which the tables lose all unsynced
+     * data.
+     */
     Path powerCut() throws IOException {
         Path cut = copy(dir);
         Path last = lastFile(cut);
@@ -88,7 +97,7 @@ abstract class DiskFixture {
         return cut;
     }
 
-    /** Until everything that was applied is in the tables on the disk. */
+    /** Flushes the storage until all applied changes are in the tables on disk. */
     static void flush(Storage storage) {
         for (int i = 0; i < 3; i++) {
             storage.maintain(0);
@@ -96,7 +105,10 @@ abstract class DiskFixture {
         }
     }
 
-    /** Behind the last byte that is not zero; no batch with entries ends with one. */
+    /**
+     * Returns the offset after the last nonzero byte of a WAL segment. A batch that contains entries never ends with a
+     * zero byte.
+     */
     static int journalEnd(Path file) throws IOException {
         byte[] bytes = Files.readAllBytes(file);
         int end = bytes.length;
@@ -119,7 +131,7 @@ abstract class DiskFixture {
             try (Stream<Path> all = Files.walk(from)) {
                 return all.filter(path -> !path.toString().endsWith(".new")).toList();
             } catch (UncheckedIOException e) {
-                // The storage has just given a file its name.
+                // The storage renamed a file during the listing, so retry.
             }
         }
     }
@@ -134,13 +146,13 @@ abstract class DiskFixture {
         return last;
     }
 
-    /** Where the log in its last file ends, as of the last sync. */
+    /** Returns the offset at which the Xodus log ends in its last file, as of the last sync. */
     static int end(Path lastFile) throws IOException {
         long address = LogUtil.getAddress(lastFile.getFileName().toString());
         return Trailer.read(lastFile, address).get(0).length();
     }
 
-    /** Loses what the file holds of the log from there on. */
+    /** Zeroes the log data of a Xodus file from the given offset on, leaving the trailer intact. */
     static void cutAt(Path file, long length) throws IOException {
         try (RandomAccessFile each = new RandomAccessFile(file.toFile(), "rw")) {
             int from = (int) Math.max(0, length);
@@ -169,7 +181,10 @@ abstract class DiskFixture {
         return callsToSave().stream().filter("syncJournal"::equals).count();
     }
 
-    /** Without those for the next file of the journal, which the second thread makes when it likes. */
+    /**
+     * Returns the recorded I/O operations, excluding the preallocation of WAL segments, which the background thread
+     * performs at unpredictable times.
+     */
     List<String> callsToSave() {
         synchronized (calls) {
             return calls.stream()

@@ -26,9 +26,9 @@ import kvctl.raft.Store.Restored;
 import kvctl.raft.Store.Save;
 import org.junit.jupiter.api.Test;
 
-/** Order of writes and syncs, errors, and starts of a real directory. */
+/** Tests the ordering of writes and syncs, I/O error handling and startup checks in a real data directory. */
 class DiskHazardsTest extends DiskFixture {
-    /** Another process has to start. */
+    /** The timeout is generous because a child JVM has to start. */
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
     // ---- D1, D2, D6, D7
@@ -56,7 +56,7 @@ class DiskHazardsTest extends DiskFixture {
             child.destroyForcibly().waitFor();
             List<String> lines = Files.readAllLines(output);
             lines.removeIf(line -> !line.matches("\\d+"));
-            long acknowledged = Long.parseLong(lines.get(lines.size() - 2)); // the last line may be cut short
+            long acknowledged = Long.parseLong(lines.get(lines.size() - 2)); // The last line may be truncated.
             Storage storage = open(dir);
             Restored restored = storage.restore(1);
             assertThat(restored.forgetful()).isFalse();
@@ -178,7 +178,10 @@ class DiskHazardsTest extends DiskFixture {
 
     // ---- D8, D9
 
-    /** Every sort of call that a storage makes, in the journal and for its tables, some of them by its second thread. */
+    /**
+     * Writes enough data to trigger every kind of I/O operation on the write-ahead log and the tables, including those
+     * of the background thread.
+     */
     private static void writeMuch(Storage storage) {
         for (long index = 11; index <= 14; index++) {
             long applied = index;
@@ -200,7 +203,7 @@ class DiskHazardsTest extends DiskFixture {
         healthy.close();
         Set<String> sorts = new TreeSet<>(calls);
         assertThat(sorts).contains("writeJournal", "syncJournal", "write", "sync", "open", "trailer", "syncDirectory");
-        sorts.remove("allocateJournal"); // It is tried again when the file is needed.
+        sorts.remove("allocateJournal"); // A failed preallocation is retried when the file is needed.
         for (String sort : sorts) {
             for (int nth = 1; nth <= 2; nth++) {
                 assertErrorIsFinal(sort, nth);
@@ -213,7 +216,7 @@ class DiskHazardsTest extends DiskFixture {
         AtomicInteger left = new AtomicInteger(Integer.MAX_VALUE);
         AtomicInteger later = new AtomicInteger();
         Storage storage = Storage.open(at, DELHI, CONFIG, call -> {
-            if (left.get() <= 0 && !call.equals("allocateJournal")) { // zeros for later
+            if (left.get() <= 0 && !call.equals("allocateJournal")) { // Preallocation only writes zeros for later use.
                 later.incrementAndGet();
             }
             if (call.equals(sort) && left.decrementAndGet() == 0) {
@@ -318,7 +321,7 @@ class DiskHazardsTest extends DiskFixture {
         assertThat(again.restore(1).entries()).as("nothing was cut").hasSize(20);
     }
 
-    /** A snapshot was installed, and the power failed before the log said so. */
+    /** Simulates a power failure after a snapshot was installed but before the log recorded its new start. */
     @Test
     void D14_aLogThatEndsBeforeTheStateBeginsAnewBehindIt() {
         Storage storage = open(dir);

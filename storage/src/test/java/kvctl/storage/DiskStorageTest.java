@@ -3,7 +3,7 @@ package kvctl.storage;
 import java.nio.file.Path;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The contract on Xodus. */
+/** Runs the {@link StorageContract} tests against on-disk storage, which uses Xodus. */
 class DiskStorageTest extends StorageContract {
     @TempDir
     Path dir;

@@ -12,7 +12,9 @@ import java.time.Duration;
 import java.util.function.IntFunction;
 import org.junit.jupiter.api.Test;
 
-/** The memory that Xodus needs to flush a memtable or to clean a file does not grow with the data. */
+/**
+ * Tests that the memory that Xodus needs to flush a memtable or to clean a file does not grow with the amount of data.
+ */
 class FlushMemoryTest extends DiskFixture {
     private static final StorageConfig SMALL_CACHE = new StorageConfig(1 << 20, 0, 1_000, 64, 256 << 10);
     private static final String HEAP = "-Xmx32m";
@@ -71,7 +73,10 @@ class FlushMemoryTest extends DiskFixture {
         }
     }
 
-    /** Each new key extends an old one, so the flush rewrites the node that holds the old value. */
+    /**
+     * Inserts keys that each extend an existing key, so that the flush rewrites the tree node that holds the existing
+     * value.
+     */
     private static void insertScattered(Path dir) {
         try (Storage storage = Storage.open(dir, DELHI, SMALL_CACHE)) {
             put(storage, KEYS, i -> key(i, ""), VALUE_BYTES);
@@ -80,7 +85,10 @@ class FlushMemoryTest extends DiskFixture {
         }
     }
 
-    /** Deleting one of two siblings merges the other one, with its value, into the parent. */
+    /**
+     * Deletes one of two sibling keys in many places. Each deletion merges the other sibling, with its value, into the
+     * parent node.
+     */
     private static void deleteScattered(Path dir) {
         try (Storage storage = Storage.open(dir, DELHI, SMALL_CACHE)) {
             put(storage, KEYS, i -> key(i / 2, i % 2 == 0 ? "a" : "b"), VALUE_BYTES);
@@ -94,7 +102,10 @@ class FlushMemoryTest extends DiskFixture {
         }
     }
 
-    /** The only live rows of the first file are children whose parents are each on a different page of a later file. */
+    /**
+     * Makes the cleaner process a file whose only live rows are tree nodes with parents that are each on a different
+     * page of a later file.
+     */
     private static void cleanScattered(Path dir) {
         try (Storage storage = Storage.open(dir, DELHI, SMALL_CACHE, LOW_DISK_SPACE)) {
             put(storage, KEYS / STRIDE, i -> key(i * STRIDE, ""), 1);
