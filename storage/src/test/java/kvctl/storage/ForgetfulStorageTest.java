@@ -19,7 +19,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Logs and tables in memory, promises in a directory: what a start finds, and when the memory is full. */
+/**
+ * Tests storage that has its logs and tables in memory and only its hard state and metadata on disk: what survives a
+ * restart, and how free memory is reported.
+ */
 class ForgetfulStorageTest {
     private static final long MAX_BYTES = 1 << 20;
 
@@ -68,7 +71,7 @@ class ForgetfulStorageTest {
         }
     }
 
-    /** No journal has it here. */
+    /** In-memory storage has no write-ahead log with a second copy of the vote, so both slots must contain it. */
     @Test
     void D4_aDamagedSlotTakesNoVoteWithIt() throws IOException {
         open();
@@ -95,7 +98,7 @@ class ForgetfulStorageTest {
         assertThat(storage.freeBytes()).isBetween(before - 1000, before);
     }
 
-    /** The log is in the memory of Raft already. */
+    /** Raft already holds the log in memory, so the storage does not store another copy. */
     @Test
     void theLogTakesNoMemoryASecondTime() {
         open();

@@ -24,7 +24,10 @@ import kvctl.raft.Store.Restored;
 import kvctl.raft.Store.Save;
 import org.junit.jupiter.api.Test;
 
-/** Crashes, lost commits and failures at chosen places, which a disk in memory makes easy. */
+/**
+ * Tests storage recovery from crashes, lost writes and I/O errors that are injected at precise points of a simulated
+ * disk.
+ */
 class MemoryDiskTest {
     private final MemoryDisk disk = new MemoryDisk();
 
@@ -43,7 +46,7 @@ class MemoryDiskTest {
         return text(storage.tables(group).table("rows").get(bytes("a")));
     }
 
-    /** Damages the entry where the journal has it. */
+    /** Corrupts the given entry in the first segment of the write-ahead log. */
     private void damage(int group, long index) {
         Segments segments = disk.segments();
         byte[] file = new byte[segments.bytes()];
@@ -59,7 +62,10 @@ class MemoryDiskTest {
         throw new AssertionError("no entry " + index);
     }
 
-    /** So that a rolling upgrade can be taken back as long as the members of no group have changed. */
+    /**
+     * The old format stays in use until a group's membership changes, so that a rolling upgrade can be rolled back
+     * until then.
+     */
     @Test
     void onlyANumberOfAReplicaNeedsANewerVersion() {
         Storage storage = open(disk);
@@ -145,7 +151,7 @@ class MemoryDiskTest {
         assertThat(open(disk).restore(1).forgetful()).isTrue();
     }
 
-    /** What is behind the damage is still there, but a log has no gaps. */
+    /** The entries after the corrupt one are still readable, but they are dropped because a log cannot have gaps. */
     @Test
     void D5_D10_aDamagedEntryThatTheStateLacksMakesTheNodeForgetful() {
         Storage storage = open(disk);
@@ -173,7 +179,7 @@ class MemoryDiskTest {
         assertThat(log(open(disk).restore(1))).isEqualTo(log(entries(6, 13, 2)));
     }
 
-    /** Segments are small here, so that the first ones are no longer needed soon. */
+    /** The segments are small in this test, so the first ones soon become obsolete. */
     @Test
     void D5_aDamagedEntryThatTheStateHoldsLosesNothing() {
         Storage storage = open(disk);
@@ -215,7 +221,10 @@ class MemoryDiskTest {
         }
     }
 
-    /** Or the few entries of a group without a majority would keep all that the others write. */
+    /**
+     * Without rewriting, a few entries of a group that has no majority would pin every segment that the other groups
+     * write.
+     */
     @Test
     void S12_entriesThatWaitForAMajorityDoNotKeepTheWholeJournal() {
         Storage storage = open(disk);
@@ -257,14 +266,17 @@ class MemoryDiskTest {
         }
     }
 
-    /** Everything that was applied is on the disk. */
+    /** Runs maintenance until all applied changes are on the disk. */
     private static void flush(Storage storage) {
         for (int i = 0; i < 6; i++) {
             storage.maintain(0);
         }
     }
 
-    /** Some of them are written again, and the power fails before the others are. */
+    /**
+     * Simulates power failures while uncommitted entries are being rewritten, after some of them are written and before
+     * the rest.
+     */
     @Test
     void D2_S12_entriesThatAreWrittenAgainAreNeverThereInPart() {
         Storage storage = open(disk);
@@ -327,7 +339,7 @@ class MemoryDiskTest {
                     storage.maintain(i);
                 }
             } catch (StorageException e) {
-                // the injected failure
+                // This is the injected failure.
             }
             each.crash(each.unfinished() * (write % 2));
             Storage again = open(each);
@@ -384,12 +396,13 @@ class MemoryDiskTest {
         }
     }
 
-    /** Garbage is read to be deleted: 256 values of 4 MiB at once would stop the node for long, or for good. */
+    /** Rows have to be read to be deleted, and reading 256 values of 4 MiB at once would stall or crash the node. */
     @Test
     void largeRowsOfADroppedTableAreDeletedAFewAtATime() {
         Storage storage = open(disk);
         long before = storage.usage().bytes();
-        byte[] large = new byte[1 << 20]; // this disk keeps the array itself, so a hundred of them cost nothing
+        // The simulated disk stores the array by reference, so a hundred rows use no extra memory.
+        byte[] large = new byte[1 << 20];
         storage.apply(() -> {
             for (int i = 0; i < 100; i++) {
                 storage.tables(1).table("rows").put(bytes("key" + i), large);
@@ -421,7 +434,10 @@ class MemoryDiskTest {
         assertThatThrownBy(sink::install).as("not complete").isInstanceOf(IllegalStateException.class);
     }
 
-    /** Random saves, applies and crashes against a model: the log holds all that was saved, the state some prefix. */
+    /**
+     * Checks random saves, applies and crashes against a model: the log must contain all saved entries, and the state
+     * must reflect a prefix of them.
+     */
     @Test
     void D1_D14_randomCrashesLeaveAStateThatTheLogGoesOnFrom() {
         for (long seed = 1; seed <= 50; seed++) {

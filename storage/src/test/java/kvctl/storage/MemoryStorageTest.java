@@ -1,6 +1,6 @@
 package kvctl.storage;
 
-/** The contract on a disk in memory. */
+/** Runs the {@link StorageContract} tests against a simulated in-memory disk. */
 class MemoryStorageTest extends StorageContract {
     private final MemoryDisk disk = new MemoryDisk();
 

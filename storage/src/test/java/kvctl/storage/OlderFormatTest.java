@@ -24,8 +24,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Directories of format 2. {@code cleaned.zip} was written by its last version and killed; the cleaner had deleted the
- * first files by then. {@code mark.stale} beside it is what a power cut may leave of the mark: the one of the first save.
+ * Tests the upgrade of format 2 data directories. {@code cleaned.zip} was written by the last release with that format,
+ * which was killed after the cleaner had deleted the first files. {@code mark.stale}, next to the data directory, is
+ * the durability mark of the first save, which a power failure could leave behind.
  */
 class OlderFormatTest extends DiskFixture {
     private static final int ROWS = 1_000;
@@ -94,7 +95,7 @@ class OlderFormatTest extends DiskFixture {
         assertWhole(dir);
     }
 
-    /** What a power cut leaves of a file that was begun and never synced. */
+    /** A power failure can leave only zeros in a file that was created but never synced. */
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 2, 9, 4_096, 70_000})
     void D10_aNewestFileWithoutContentIsDropped(int length) throws IOException {
@@ -107,7 +108,7 @@ class OlderFormatTest extends DiskFixture {
         assertWhole(dir);
     }
 
-    /** Up to its end with the null records of Xodus, as it does itself before it begins the next file. */
+    /** Pads a log file to its full size with Xodus null records, as Xodus does before it starts the next file. */
     private static void fill(Path file) throws IOException {
         byte[] padding = new byte[(int) (XodusFiles.FILE_BYTES - Files.size(file))];
         Arrays.fill(padding, (byte) 0x80);

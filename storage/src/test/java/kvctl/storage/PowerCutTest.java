@@ -25,10 +25,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * The power fails before, during or after any call to the disk, of either thread. From what was written and what was synced a
- * directory is made as the disk may have it then: each sector that was not synced is the old or the new one, files that were
- * made or deleted since are there or not. In each of them everything that was acknowledged must be there, and no replica may
- * take itself for one that forgot (HAZARDS D4, D10).
+ * Tests crash consistency by simulating a power failure before, during or after any I/O operation of either storage
+ * thread. From the written and the synced data, the test builds a directory that the disk could contain at that point:
+ * each unsynced sector has its old or new content, and recently created or deleted files may or may not exist. Every
+ * such directory must contain all acknowledged data, and no replica may be marked as recovering (HAZARDS D4, D10).
  */
 @Timeout(3_000)
 class PowerCutTest {
@@ -44,13 +44,16 @@ class PowerCutTest {
     private Path dir;
     private int states;
 
-    /** By name: as of the last sync of each. Journals are synced by each write. */
+    /**
+     * The content of each file as of its last sync, by file name. WAL segments are not tracked, because each of their
+     * writes is synchronous.
+     */
     private final Map<String, byte[]> synced = new TreeMap<>();
 
-    /** As the next cut would find them. */
+    /** The acknowledged log entries, which must survive the next power failure. */
     private List<Entry> log;
 
-    /** What is being saved; null between saves. */
+    /** The save that is in flight, or null between saves. */
     private Save under;
 
     private HardState promise;
@@ -130,9 +133,12 @@ class PowerCutTest {
         return noise;
     }
 
-    // ---- the disk
+    // ---- disk simulation
 
-    /** One call at a time, so that what is there before and after it can be seen. */
+    /**
+     * Simulates power failures at random I/O operations. It serializes the operations, so that the files can be
+     * captured before and after each one.
+     */
     private final class Calls implements DiskFaults {
         @Override
         public void before(String call) {}
@@ -151,12 +157,12 @@ class PowerCutTest {
         }
     }
 
-    /** What the call has made durable. */
+    /** Records the file contents that an I/O operation has made durable. */
     private void note(String call) throws IOException {
         if (call.equals("sync")) {
             Map<String, byte[]> now = files(dir);
             now.keySet().removeIf(name -> !name.startsWith("env"));
-            synced.putAll(now); // Only the last one has changed since its own last sync.
+            synced.putAll(now); // Only the last file has changed since it was last synced.
         } else if (call.equals("syncPromises")) {
             synced.put("promises", Files.readAllBytes(dir.resolve("promises")));
         } else if (call.equals("syncDirectory")) {
@@ -204,7 +210,7 @@ class PowerCutTest {
             try {
                 return filesNow(at);
             } catch (NoSuchFileException | UncheckedIOException e) {
-                continue; // The other thread has just renamed it.
+                continue; // The other thread has just renamed a file, so retry.
             }
         }
     }
@@ -222,7 +228,7 @@ class PowerCutTest {
         return files;
     }
 
-    /** Without the zeros, which take no time as holes. */
+    /** Writes a sparse file, skipping blocks of zeros to save time. */
     private static void put(Path file, byte[] content) throws IOException {
         Files.createDirectories(file.getParent());
         byte[] zeros = new byte[4_096];

@@ -8,10 +8,11 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
+/** Tests that {@link RowSizeCache} never returns a stale length and has a high hit rate. */
 class RowSizeCacheTest {
     private final RowSizeCache lengths = new RowSizeCache(4 << 20);
 
-    /** It may forget a row, but whatever it says is what was said last, also while it grows and when it is full. */
+    /** The cache may evict a row, but a hit always returns the latest length, even while the cache grows or is full. */
     @Test
     void whatItKnowsIsTheNewest() {
         SplittableRandom random = new SplittableRandom(1);

@@ -17,7 +17,10 @@ import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
-/** A flush that spills is still atomic, and stores exactly the rows that it was given. */
+/**
+ * Tests that a memtable flush that spills tree nodes to disk before it commits is still atomic and stores exactly the
+ * given rows.
+ */
 class SpillTest extends DiskFixture {
     private static final int ROWS = 3_000;
 

@@ -17,17 +17,17 @@ import kvctl.raft.Store.Save;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** What both forms of storage promise. */
+/** The contract tests that {@link Storage} must pass both on a real disk and on a simulated disk. */
 abstract class StorageContract {
     static final Identity DELHI = new Identity("c-1", "delhi", 1);
     static final byte[] START = new byte[0];
 
     Storage storage;
 
-    /** Opens, or opens again what {@link #stop} left. */
+    /** Opens the storage, or reopens the data that {@link #stop} left behind. */
     abstract Storage open();
 
-    /** Closes in order. */
+    /** Closes the storage cleanly. */
     void stop() {
         storage.close();
     }
@@ -56,7 +56,7 @@ abstract class StorageContract {
         return Entry.command(index, term, bytes("command " + index + " of " + term));
     }
 
-    /** Entries from..to of one term. */
+    /** Creates log entries with the indexes {@code from} to {@code to} (inclusive), all in the same term. */
     static List<Entry> entries(long from, long to, long term) {
         List<Entry> entries = new ArrayList<>();
         for (long index = from; index <= to; index++) {
@@ -87,7 +87,7 @@ abstract class StorageContract {
         return log(new Restored(HardState.INITIAL, LogStart.BEGINNING, entries, false));
     }
 
-    /** Applies up to an entry, with one row as its effect. */
+    /** Marks the log as applied up to {@code index}, and writes one row in the same transaction. */
     void apply(int group, long index, long term, String key, String value) {
         storage.apply(() -> {
             storage.tables(group).table("rows").put(bytes(key), bytes(value));
@@ -159,7 +159,9 @@ abstract class StorageContract {
         assertThatThrownBy(() -> storage.save(append(1, entries(5, 5, 1)))).isInstanceOf(StorageException.class);
     }
 
-    /** How much of a dropped prefix comes back is the storage's business; it is never too little. */
+    /**
+     * The storage may retain any part of a compacted log prefix, but it must never drop the entries after that prefix.
+     */
     @Test
     void whatTheStateLacksAndWhatFollowsADroppedPrefixStays() {
         storage = open();
@@ -212,7 +214,9 @@ abstract class StorageContract {
         assertThat(storage.tables(1).lastAppliedTerm()).isEqualTo(1);
     }
 
-    /** Some rows are in memory, some in the engine, and one is there only until its deletion arrives. */
+    /**
+     * Covers rows in the memtable, rows in the engine, and a row in the engine whose deletion has not been flushed yet.
+     */
     @Test
     void lengthIsThatOfTheNewestValue() {
         storage = open();
@@ -339,7 +343,10 @@ abstract class StorageContract {
         }
     }
 
-    /** As many as there may be: they are not in memory, and are gone with the snapshot. */
+    /**
+     * The number of retained entries is unlimited, because they are stored in a table rather than in memory. They are
+     * deleted when the snapshot is closed.
+     */
     @Test
     void S6_entriesBehindASnapshotAreKeptAsLongAsItIsOpen() {
         storage = open();
@@ -436,7 +443,7 @@ abstract class StorageContract {
         assertThat(storage.members(2)).isEqualTo(next);
     }
 
-    /** The number by which the members know a replica stays with its promises, and goes with them. */
+    /** The replica id is stored with the hard state and is removed with it. */
     @Test
     void M6_aReplicaThatJoinsKeepsItsNumberUntilItIsRemoved() {
         storage = open();

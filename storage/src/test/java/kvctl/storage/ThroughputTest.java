@@ -14,7 +14,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Prints what the disk form reaches on this machine. It judges nothing; the README quotes its figures. */
+/**
+ * Benchmarks on-disk storage and prints the throughput on this machine. It has no performance assertions; the README
+ * quotes its results.
+ */
 @Tag("full")
 class ThroughputTest {
     private static final long RUN_NS = 1_500_000_000L;
@@ -30,7 +33,10 @@ class ThroughputTest {
         }
     }
 
-    /** One turn: save a batch of 150-byte entries durably, then apply it to rows with 100-byte values. */
+    /**
+     * Measures and prints the throughput for one batch size. Each iteration durably saves a batch of 150-byte entries
+     * and, if {@code withApply} is set, applies them as rows with 112-byte values.
+     */
     private void measure(int batch, boolean withApply) {
         Path data = dir.resolve("data-" + batch + withApply);
         try (Storage storage = Storage.open(data, new Identity("c", "n", 1), StorageConfig.DEFAULT)) {
