@@ -12,42 +12,45 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
 
-/** One request of the user on its way. Only {@link Dispatcher} changes it, except for the future. */
+/**
+ * The state of one client request across all of its retries. Apart from the future, it is modified only on behalf of
+ * the {@link Dispatcher}, on the transport's event loop.
+ */
 final class Call implements Runnable {
-    /** Any node may answer. */
+    /** The group id of a call that is not tied to a Raft group, so any node may respond. */
     static final int NO_GROUP = -1;
 
-    /** No group owns the shard; the call waits until one does. */
+    /** The group id of a call whose shard has no owner. The call waits until a group owns the shard. */
     static final int NOBODY = -2;
 
-    /** Where a call is. */
+    /** The lifecycle state of a call. */
     enum State {
-        /** Not yet taken up, because too many others are under way. */
+        /** The call has not been admitted yet, because too many other calls are in flight. */
         QUEUED,
-        /** No map yet. */
+        /** The call is waiting for the client to receive its first shard map. */
         NO_MAP,
-        /** Its session's window is full. */
+        /** The write is waiting because its session's window of sequence numbers is full. */
         WINDOW,
-        /** Waits for a connection. */
+        /** The call is waiting for a connection to open. */
         PARKED,
-        /** Sent at least once, and at least one answer may still come. */
+        /** The request has been sent at least once, and at least one response may still arrive. */
         SENT,
-        /** Waits to be sent again. */
+        /** The call is waiting for its retry delay to pass. */
         BACKOFF,
-        /** The future is complete. */
+        /** The call has finished and its future is complete. */
         DONE
     }
 
     /**
-     * One sending of it that has no answer yet. No record: it is looked for by identity, and a one-shot pays for
-     * equals.
+     * One transmission of a call to a node that has not responded yet. This is not a record because attempts are
+     * compared by identity, and a record's generated {@code equals} would slow the startup of short-lived CLI commands.
      */
     static final class Attempt {
         final Call call;
         final NodeLink node;
         final long correlationId;
 
-        /** The group that was to answer; the call may be at another one by now. */
+        /** The Raft group that this attempt was sent to. The call may since have been rerouted to another group. */
         final int groupId;
 
         Attempt(Call call, NodeLink node, long correlationId) {
@@ -60,24 +63,27 @@ final class Call implements Runnable {
 
     final String verb;
 
-    /** The key for messages; null if it has none. */
+    /** The key that is used for routing and in error messages, or null if the request has no key. */
     final byte[] key;
 
     final int fixedShard;
     final int fixedGroup;
 
-    /** Address that alone can answer; null: whoever leads. */
+    /** The address of the only node that may respond, or null if the call is not pinned to an address. */
     final String fixedAddress;
 
-    /** Id of the node that alone can answer; 0: whoever leads. */
+    /** The id of the only node that may respond, or 0 if the call is not pinned to a node id. */
     final int fixedNode;
 
     final boolean write;
 
-    /** Changes something without a tag: once sent it may be carried out, and a repeat has the same id. */
+    /**
+     * Whether this is a configuration change, which has no session tag. Once sent it may take effect, and every retry
+     * carries the same id.
+     */
     final boolean change;
 
-    /** Of a read that says for itself how it is to be done; else null. */
+    /** The consistency options of a read that overrides the cluster's default; otherwise null. */
     final Reads reads;
 
     private final Ack ack;
@@ -92,10 +98,10 @@ final class Call implements Runnable {
     long startedMs;
     long deadlineMs;
 
-    /** When the dispatcher looks at it again if nothing happens. */
+    /** The time at which the dispatcher next processes this call, unless a response or another event arrives first. */
     long nextMs;
 
-    /** Place in the dispatcher's list. */
+    /** The index of this call in the dispatcher's list of active calls, or -1 if it has not been admitted. */
     int slot = -1;
 
     int shardId = -1;
@@ -104,19 +110,22 @@ final class Call implements Runnable {
     Request.Tag tag;
     Request request;
 
-    /** What the client had seen of the shard when it first sent this: a read must not go behind it. */
+    /** The client's watermark for the shard when this call was first sent. A read must not return older data. */
     Seen seen;
 
-    /** The name of the write was given by the user, who may have sent it before. */
+    /** Whether the caller supplied the request id, in which case the write may already have been sent earlier. */
     boolean repeated;
 
-    /** It goes to somebody's own program, which can't be asked what came of a write. */
+    /** Whether the cluster runs an external program, which cannot be queried for the outcome of an earlier write. */
     boolean toProgram;
 
-    /** The client's own; the user does not know of it. */
+    /** Whether the client issued this call itself to refresh the shard map. Such calls are invisible to the user. */
     boolean internal;
 
-    /** Sendings of a write or change that were not refused definitely: with one, no answer means unknown. */
+    /**
+     * The number of attempts of a write or configuration change that have not been definitely rejected. If the call
+     * fails while this is positive, its outcome is unknown.
+     */
     int exposed;
 
     int attempts;
@@ -124,19 +133,22 @@ final class Call implements Runnable {
     int hops;
     int rotation;
 
-    /** How often a group said that it does not serve the shard, since the shard has this owner. */
+    /** The number of WRONG_GROUP rejections that this call has received since its shard last changed owner. */
     int wrongGroups;
 
-    /** At the group that takes the shard over, not at its owner. */
+    /** Whether the call is routed to the target group of a shard migration instead of the shard's current owner. */
     boolean atTarget;
 
     NodeLink parkedAt;
     final List<Attempt> open = new ArrayList<>(1);
 
-    /** Replicas that could not answer as freshly as was asked, since it last waited. */
+    /**
+     * The number of replicas whose data was too stale for this read. It is reset when the read backs off to start a new
+     * round.
+     */
     int tooOld;
 
-    /** The last refusal, for the message at the deadline; null: none yet. */
+    /** The text of the latest rejection, for the error message if the call times out; null if there has been none. */
     String lastRefusal;
 
     Response.Code lastCode;
@@ -163,7 +175,10 @@ final class Call implements Runnable {
         }
     }
 
-    /** The name of a transaction in messages: that of its only write, if it has just one. */
+    /**
+     * Returns the name of a transaction for error messages: the action of its write if it has exactly one, otherwise
+     * "txn".
+     */
     static String verb(Txn txn) {
         return txn.writes().size() == 1 ? txn.writes().get(0).action().name().toLowerCase(Locale.ROOT) : "txn";
     }
@@ -177,13 +192,16 @@ final class Call implements Runnable {
         return change instanceof Change.Join ? "join" : change instanceof Change.Leave ? "leave" : "move";
     }
 
-    /** Takes it up; on the transport's loop. */
+    /** Submits this call to the dispatcher. Runs on the transport's event loop. */
     @Override
     public void run() {
         dispatcher.submit(this);
     }
 
-    /** Makes the request, once the write has its tag. */
+    /**
+     * Builds the protocol request and records the client's current watermark for the shard. A write must already have
+     * its tag.
+     */
     void word(Seen seenBefore) {
         seen = seenBefore;
         request = intent.apply(tag);
@@ -194,7 +212,7 @@ final class Call implements Runnable {
         }
     }
 
-    /** It waits for no connection any more. */
+    /** Removes this call from the queue of the connection that it is waiting for, if any. */
     void unpark() {
         if (parkedAt != null) {
             parkedAt.parked.remove(this);
@@ -202,7 +220,7 @@ final class Call implements Runnable {
         }
     }
 
-    /** Any replica will do, not only the leader. */
+    /** Returns whether any replica, not only the leader, may serve this read. */
     boolean anyReplica() {
         return reads != null && reads.here();
     }
@@ -211,7 +229,10 @@ final class Call implements Runnable {
         return fixedNode != 0 || fixedAddress != null;
     }
 
-    /** For the group where the call is now. */
+    /**
+     * Returns whether this call is awaiting a response from the node for the group that the call is currently routed
+     * to.
+     */
     boolean hasOpenAttemptAt(NodeLink node) {
         for (int i = 0; i < open.size(); i++) {
             if (open.get(i).node == node && open.get(i).groupId == groupId) {
@@ -221,7 +242,7 @@ final class Call implements Runnable {
         return false;
     }
 
-    /** What is asked, and of whom; the rest is the defaults. */
+    /** Collects the request, destination and options of a new call. Fields that are not set keep their defaults. */
     static final class Builder {
         final String verb;
         final Function<Request.Tag, Request> intent;
@@ -236,7 +257,7 @@ final class Call implements Runnable {
         Ack ack;
         RequestId requestId;
 
-        /** At most; the client's own limit holds in any case. */
+        /** An upper bound on this call's timeout. The client's request timeout applies if it is shorter. */
         long timeoutMs = Long.MAX_VALUE;
 
         SharedDeadline task = SharedDeadline.NONE;

@@ -3,18 +3,20 @@ package kvctl.client;
 import java.util.List;
 
 /**
- * Settings of a client.
+ * The immutable configuration of a {@link KvClient}.
  *
- * @param endpoints {@code host:port} of some or all nodes; the others are learned
- * @param clusterId only this cluster will do; empty: the first that answers
- * @param name what the client calls itself
- * @param credentials shown to every node
- * @param at id of the node that it counts as being beside; 0: none
- * @param requestTimeoutMs until a request without an answer is given up
- * @param silentMs until another replica is asked because the asked one is silent
- * @param maxInFlight requests that are under way at a time; more wait in the client
- * @param maxWaiting requests that are under way or wait; one more fails as BUSY
- * @param giveUpWhenAllRefuse fail at once, not at the deadline, while every endpoint refuses the connection
+ * @param endpoints the {@code host:port} addresses of some or all nodes; the client discovers the others
+ * @param clusterId the id of the only cluster to accept, or empty to accept the first cluster that responds
+ * @param name the name by which the client identifies itself to nodes
+ * @param credentials the credentials that the client presents to every node
+ * @param colocatedNodeId the id of the node that the client is treated as co-located with for fault injection, or 0 for
+ *     none
+ * @param requestTimeoutMs how long to wait for a response before a request fails
+ * @param failoverTimeoutMs how long to wait for an unresponsive replica before trying another one
+ * @param maxInFlight the maximum number of requests in flight; further requests are queued in the client
+ * @param maxWaiting the maximum number of requests that are in flight or queued; further requests fail with BUSY
+ * @param giveUpWhenAllRefuse whether to fail immediately, instead of at the deadline, if every endpoint refuses the
+ *     connection
  */
 record ClientConfig(
         List<String> endpoints,
@@ -27,20 +29,26 @@ record ClientConfig(
         int maxInFlight,
         int maxWaiting,
         boolean giveUpWhenAllRefuse) {
-    /** First wait before a retry; doubled every second time: nobody sleeps long past the end of an election. */
+    /**
+     * The delay before the first retry. It doubles only on every second retry, so that a call does not keep waiting
+     * long after an election has finished.
+     */
     static final long BACKOFF_MS = 10;
 
     static final long BACKOFF_MAX_MS = 320;
 
-    /** First wait before a shard is asked for again that neither its old nor its new group serves; doubled each time. */
+    /**
+     * The initial delay before retrying a request for a migrating shard that neither the source nor the target group
+     * serves. It doubles on each retry.
+     */
     static final long WRONG_GROUP_MS = 5;
 
     static final long WRONG_GROUP_MAX_MS = 50;
 
-    /** The map is asked for at most this often. */
+    /** The minimum interval between refreshes of the shard map. */
     static final long REFRESH_MS = 50;
 
-    /** A node that refused the connection is not tried again before. */
+    /** The minimum delay before reconnecting to a node after its connection was refused or failed. */
     static final long RECONNECT_MS = 50;
 
     ClientConfig {
@@ -66,8 +74,9 @@ record ClientConfig(
     }
 
     /**
-     * While no map is known, the next endpoint is tried beside one that has not answered for so long. Many clients that
-     * shake hands at once are slow: if each of them began with all nodes they would be slower.
+     * Returns how long the client waits for a bootstrap endpoint before it also connects to the next one, while it has
+     * no shard map. Connections are staggered because concurrent handshakes are slow, and would be slower still if
+     * every client connected to all nodes at once.
      */
     long nextEndpointMs() {
         return credentials.folder() == null ? 100 : 500;

@@ -12,23 +12,30 @@ import kvctl.protocol.HelloReply;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 
-/** The client's view of the cluster: the newest map, who leads which group as far as known, and the connections. */
+/**
+ * Manages the client's connections to nodes and its cached cluster metadata: the latest shard map, the last known
+ * leader of each group, and the watermark of each shard. It is confined to the transport's event loop.
+ */
 final class ConnectionManager {
-    /** What the dispatcher has to know. */
+    /** Callbacks through which the dispatcher is notified of shard map changes, connection changes and responses. */
     interface Events {
         /**
-         * A map with a higher revision, or the first one.
+         * Called when the client adopts its first shard map, a higher revision, or the same revision with different
+         * node addresses.
          *
-         * @param before null if it is the first
+         * @param previous the previous map, or null if this is the first one
          */
         void mapChanged(ShardMap before);
 
-        /** The calls parked at the node can be sent. */
+        /** Called when the connection to a node has opened, so the calls that were waiting for it can be sent. */
         void opened(NodeLink node);
 
         void answered(Call.Attempt attempt, Response response);
 
-        /** The connection is over: nothing was sent for {@code parked}; of {@code open} nobody knows. */
+        /**
+         * Called when the connection to a node has closed. The {@code unsentCalls} were never sent on it, whereas the
+         * outcome of the {@code pendingAttempts} is unknown.
+         */
         void closed(NodeLink node, List<Call> parked, List<Call.Attempt> open);
     }
 
@@ -42,21 +49,25 @@ final class ConnectionManager {
     private final List<NodeLink> endpoints = new ArrayList<>();
     private ShardMap map;
 
-    /** By shard; null: nothing yet. */
+    /**
+     * The session watermarks, indexed by shard id. The array and its elements are null until a response has been
+     * recorded.
+     */
     private Seen[] seen;
 
     private String clusterId;
     private int nextEndpoint;
 
     /**
-     * The port of this machine by which a node elsewhere was reached: a container publishes it, or ssh forwards it. The other
-     * nodes are then looked for at this machine, too, since their hosts may be unknown here. Null: there is none.
+     * The loopback address through which a remote node was reached, such as a port that a container publishes or SSH
+     * forwards; null if there is none. When it is set, the other nodes are also tried on loopback first, because their
+     * host names may not resolve here.
      */
     private String gate;
 
     private int gateNodeId;
 
-    /** Another node was found in that way. */
+    /** Whether a second node has been reached through a forwarded loopback port. */
     private boolean gatesAreMany;
 
     ConnectionManager(Transport transport, ClientConfig config, Events events) {
@@ -69,7 +80,7 @@ final class ConnectionManager {
         }
     }
 
-    /** The newest map, null if none is known yet. */
+    /** Returns the latest shard map, or null if none has been received yet. */
     ShardMap map() {
         return map;
     }
@@ -86,12 +97,12 @@ final class ConnectionManager {
         return byAddress.computeIfAbsent(address, NodeLink::new);
     }
 
-    /** Null: the map names no such node. */
+    /** Returns the link to a node, or null if the shard map has no such node. */
     NodeLink byId(int nodeId) {
         return byId.get(nodeId);
     }
 
-    /** Null: the map names no such group. */
+    /** Returns the group with this id, or null if the shard map has no such group. */
     ShardMap.Group group(int groupId) {
         return groups.get(groupId);
     }
@@ -112,12 +123,12 @@ final class ConnectionManager {
         return group != null && group.nodeIds().contains(nodeId);
     }
 
-    /** The leader as far as known, 0 if not. */
+    /** Returns the node id of the group's last known leader, or 0 if it is unknown. */
     int leader(int groupId) {
         return leaders.getOrDefault(groupId, 0);
     }
 
-    /** True: that is news. */
+    /** Records the leader of a group, and returns true if it is a node other than the previously known leader. */
     boolean setLeader(int groupId, int nodeId) {
         Integer before = leaders.put(groupId, nodeId);
         return nodeId != 0 && (before == null || before != nodeId);
@@ -129,21 +140,27 @@ final class ConnectionManager {
         }
     }
 
-    /** It leads no group any more, as far as is known. */
+    /** Clears the cached leader of every group that this node was believed to lead. */
     void forgetLeader(NodeLink node) {
         leaders.replaceAll((groupId, leaderId) -> leaderId == node.nodeId ? 0 : leaderId);
     }
 
-    /** As below; a node may not have heard yet of what this client knows already. @return the newer of both maps */
+    /**
+     * Updates the cached shard map from a response, and returns a response with the newer of the two maps, because the
+     * responding node may lag behind this client.
+     */
     Response.MapReply learn(Response.MapReply reply) {
         learn(reply.map());
         return map.revision() > reply.map().revision() ? new Response.MapReply(map) : reply;
     }
 
-    /** Takes over a map unless the known one is as new; hints about leaders are used where none is known. */
+    /**
+     * Adopts a shard map if it is newer than the cached one. In either case, its leader hints are used for groups whose
+     * leader is unknown.
+     */
     void learn(ShardMap news) {
         ShardMap before = map;
-        // After a restart nodes may have other ports, which is no change of the map.
+        // Restarted nodes may listen on different ports, which does not increase the map's revision.
         boolean newer = map == null
                 || news.revision() > map.revision()
                 || news.revision() == map.revision() && !sameNodes(news.nodes(), map.nodes());
@@ -169,7 +186,10 @@ final class ConnectionManager {
         }
     }
 
-    /** Field by field: the equals of a record takes a one-shot longer than its request, and it knows two maps if it asked two. */
+    /**
+     * Compares two node lists field by field. A short-lived CLI command gets here if it contacts two nodes, and
+     * bootstrapping a record's generated {@code equals} would take longer than its request.
+     */
     private static boolean sameNodes(List<ShardMap.Node> some, List<ShardMap.Node> others) {
         boolean same = some.size() == others.size();
         for (int i = 0; same && i < some.size(); i++) {
@@ -183,7 +203,10 @@ final class ConnectionManager {
         return same;
     }
 
-    /** The link of the map's address, unless there is a connection to the node already under another address. */
+    /**
+     * Returns the link for the node's address in the shard map, unless a connection to that node is already open under
+     * another address.
+     */
     private NodeLink linkOf(ShardMap.Node node) {
         NodeLink link = at(node.host() + ":" + node.port());
         link.nodeId = node.nodeId();
@@ -199,7 +222,10 @@ final class ConnectionManager {
         return link;
     }
 
-    /** Of nodes that share a port in the map, that of the gate leads to one only. */
+    /**
+     * Returns the loopback address that may be forwarded to a remote node, or null if there is none to try. If several
+     * nodes in the map share the port that is known to be forwarded, that port leads to only one of them.
+     */
     private String near(ShardMap.Node node) {
         boolean isElsewhere = gate != null && !isOfThisMachine(node.host());
         if (!isElsewhere || gate.endsWith(":" + node.port()) && node.nodeId() != gateNodeId) {
@@ -219,12 +245,15 @@ final class ConnectionManager {
         }
     }
 
-    /** By its spelling, since to ask for a host's address may take long. */
+    /** Returns whether a host is a loopback host, judging only by its text because a DNS lookup can be slow. */
     private static boolean isOfThisMachine(String host) {
         return host.equals("localhost") || host.startsWith("127.") || host.equals("::1") || host.equals("[::1]");
     }
 
-    /** While there is no map: connects to one endpoint after the other. */
+    /**
+     * Connects to the next bootstrap endpoint in order to obtain the first shard map, unless a recently started
+     * connection attempt is still in progress.
+     */
     void seekMap(long nowMs) {
         for (NodeLink endpoint : endpoints) {
             if (endpoint.state == NodeLink.State.CONNECTING
@@ -241,7 +270,10 @@ final class ConnectionManager {
         }
     }
 
-    /** Since that time, every endpoint has said what no waiting will change. */
+    /**
+     * Returns whether every bootstrap endpoint has failed since {@code sinceMs} with an error that retrying will not
+     * fix.
+     */
     boolean areHopeless(long sinceMs) {
         boolean hopeless = true;
         for (NodeLink endpoint : endpoints) {
@@ -293,7 +325,10 @@ final class ConnectionManager {
                         .tokenFor(address.substring(0, colon), Integer.parseInt(address.substring(colon + 1))));
     }
 
-    /** Sends; null: it could not be sent and will not be. */
+    /**
+     * Sends a call on the node's connection and returns the new attempt, or null if the request was not sent and never
+     * will be.
+     */
     Call.Attempt send(NodeLink node, Call call, long timeLeftMs) {
         long correlationId = node.nextCorrelationId++;
         if (!node.link.send(new Frame.Ask(correlationId, timeLeftMs, call.request))) {
@@ -304,7 +339,7 @@ final class ConnectionManager {
         return attempt;
     }
 
-    /** Gives up a connection on which nothing is heard. */
+    /** Closes the connection to a node that has stopped responding. */
     void drop(NodeLink node, String reason) {
         if (node.state != NodeLink.State.IDLE) {
             node.link.close();
@@ -348,8 +383,9 @@ final class ConnectionManager {
     }
 
     /**
-     * Where a port of this machine led nowhere, or to somebody else, the node may be where the map has it. But who publishes
-     * ports may close a connection because the node behind it is down.
+     * Handles a connection failure. If a forwarded loopback port refused the connection or led to the wrong node, this
+     * falls back to the node's address in the shard map. A lost connection causes no fallback, because a port forwarder
+     * may close it when the node behind it is down.
      */
     private void failed(NodeLink node, Transport.Closed kind, String reason) {
         boolean isNear = node.state == NodeLink.State.CONNECTING && node.dialled.equals(node.near);
@@ -379,7 +415,8 @@ final class ConnectionManager {
         node.problem = reason;
         node.problemKind = kind;
         if (kind != Transport.Closed.SILENT) {
-            node.suspectUntilMs = Long.MIN_VALUE; // The silence was that connection's; the next one may work at once.
+            // Only the old connection was unresponsive; a new one may work immediately.
+            node.suspectUntilMs = Long.MIN_VALUE;
         }
         List<Call> parked = new ArrayList<>(node.parked);
         List<Call.Attempt> open = new ArrayList<>(node.open.values());

@@ -8,11 +8,15 @@ import kvctl.protocol.PortOwner;
 import kvctl.protocol.Tls;
 
 /**
- * What a client shows to be let in, and how it knows the nodes. Clients that share one also share what handshakes have
- * agreed on, so that the next ones cost less. Safe for use by many threads.
+ * The credentials of a client: the access token that it authenticates with, and the TLS certificates that it uses to
+ * verify nodes. Clients that share an instance also share its TLS session cache, which makes later handshakes cheaper.
+ * This class is thread-safe.
  */
 public final class Credentials {
-    /** Enough for the data of a cluster that listens on its own machine only. */
+    /**
+     * No token and no TLS. This is sufficient to read and write the data of a cluster that listens only on loopback
+     * addresses.
+     */
     public static final Credentials NONE = new Credentials("", null);
 
     private final String token;
@@ -20,33 +24,39 @@ public final class Credentials {
     private Tls tls;
 
     /**
-     * @param token that opens more than everybody may do; empty: none
-     * @param tls folder of certificates, as {@link Tls} reads it; null: connections are not encrypted
+     * Creates credentials from an access token and a certificate directory.
+     *
+     * @param token the token that grants more than anonymous access, or empty for none
+     * @param tls the certificate directory in the layout that {@link Tls} reads, or null for unencrypted connections
      */
     public Credentials(String token, Path tls) {
         this.token = token;
         this.folder = tls;
     }
 
-    /** Empty: none. */
+    /** Returns the access token, or an empty string if there is none. */
     public String token() {
         return token;
     }
 
-    /** Folder of the certificates; null without TLS. */
+    /** Returns the certificate directory, or null if TLS is not used. */
     public Path folder() {
         return folder;
     }
 
     /**
-     * What the node at an address is told: without TLS nobody proves that he is one, and another user of this machine may
-     * have the port of a node that is down.
+     * Returns the token to send to an address, or an empty string if sending it would be unsafe. Without TLS a node
+     * cannot prove its identity, and another local user may have bound the port of a node that is down.
      */
     public String tokenFor(String host, int port) {
         return token.isEmpty() || folder != null || PortOwner.isOurs(host, port) ? token : "";
     }
 
-    /** Null without TLS. @throws KvException if the certificates can't be used */
+    /**
+     * Returns the TLS context, loading the certificates on first use, or null if TLS is not used.
+     *
+     * @throws KvException if the certificates are missing or unusable
+     */
     public synchronized Tls open() {
         try {
             if (tls == null && folder != null) {
@@ -79,7 +89,7 @@ public final class Credentials {
         return Objects.hash(token, folder);
     }
 
-    /** Without the token. */
+    /** Returns a description of these credentials that does not reveal the token. */
     @Override
     public String toString() {
         return (token.isEmpty() ? "no token" : "a token") + (folder == null ? "" : ", certificates in " + folder);

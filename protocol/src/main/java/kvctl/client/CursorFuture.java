@@ -27,7 +27,11 @@ final class CursorFuture<T> extends CompletableFuture<T> {
 
     private final Runnable onClaim;
 
-    /** @param onClaim runs when the caller reads the result or attaches a callback */
+    /**
+     * Creates the future for one read.
+     *
+     * @param onClaim runs when the caller reads the result or attaches a callback
+     */
     CursorFuture(Runnable onClaim) {
         this.onClaim = onClaim;
     }
@@ -108,7 +112,7 @@ final class CursorFuture<T> extends CompletableFuture<T> {
         return super.cancel(mayInterruptIfRunning);
     }
 
-    /** Notes that a callback is attached: {@code thenApply} and all similar methods call this one. */
+    /** Records that the caller has attached a callback: {@code thenApply} and all similar methods call this method. */
     @Override
     public <U> CompletableFuture<U> newIncompleteFuture() {
         if (!settingTimeout) {

@@ -12,17 +12,20 @@ import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 
 /**
- * Brings calls to their answers: finds the node, sends, sends again, gives up. Runs on the transport's loop and has no
- * threads, clocks or dice of its own, so the simulator runs it as it is.
+ * Drives each call to completion: it routes the request, sends it, retries it and times it out. The dispatcher runs on
+ * the transport's event loop and has no threads, clock or random source of its own, so the simulator can run it
+ * unmodified.
  *
- * <p>A call is at one place at a time ({@link Call.State}), but may have several sendings open, at different nodes, all
- * with the same tag; the first real answer wins. A sending stays "exposed" until it is refused definitely; a write
- * that is
- * given up while one is exposed is unknown (HAZARDS E10, E11). Every call has a time at which it is looked at again,
- * and one wake-up serves them all.
+ * <p>A call is in one {@link Call.State} at a time, but it may have several attempts pending at different nodes, all
+ * with the same tag. The first successful response wins. An attempt is in doubt until it is definitely rejected, and a
+ * write that fails while an attempt is in doubt has an unknown outcome (HAZARDS E10, E11). Every call has a time at
+ * which it is next checked, and a single timer serves all calls.
  */
 final class Dispatcher implements ConnectionManager.Events {
-    /** Between sendings of a group's waiting calls because of a new leader: two confused nodes would make a storm. */
+    /**
+     * The minimum interval between resending a group's waiting calls because of a new leader hint. Without it, two
+     * nodes with conflicting hints would cause a retry storm.
+     */
     private static final long LEADER_NEWS_MS = 20;
 
     private final Transport transport;
@@ -41,7 +44,11 @@ final class Dispatcher implements ConnectionManager.Events {
     private boolean admitting;
     private boolean closed;
 
-    /** @param finished runs after each call that is done */
+    /**
+     * Creates a dispatcher on the given transport.
+     *
+     * @param onCallFinished runs whenever one of the user's calls finishes
+     */
     Dispatcher(Transport transport, ClientConfig config, Runnable finished) {
         this.transport = transport;
         this.config = config;
@@ -77,7 +84,7 @@ final class Dispatcher implements ConnectionManager.Events {
         route(call);
     }
 
-    /** Decides where the call goes now, and sends it there. */
+    /** Chooses the next destination of a call and sends the call there, or makes it wait if no node is available. */
     private void route(Call call) {
         long nowMs = transport.nowMs();
         if (call.fixedAddress != null) {
@@ -144,7 +151,10 @@ final class Dispatcher implements ConnectionManager.Events {
         await(call, Call.State.SENT, call.fixed() ? call.deadlineMs : nowMs + config.silentMs());
     }
 
-    /** Gives the write its tag; false: the window of the shard's session is full, the call waits there. */
+    /**
+     * Assigns a write the next tag of its shard's session. Returns false if the session's window is full, in which case
+     * the call is queued on the session.
+     */
     private boolean openSession(Call call) {
         Session session = sessions.get(call.shardId);
         if (session == null || session.retired()) {
@@ -161,7 +171,10 @@ final class Dispatcher implements ConnectionManager.Events {
         return true;
     }
 
-    /** The only way to another state but DONE; wherever the call waited before, it does not any more. */
+    /**
+     * Puts a call into a waiting state until {@code untilMs} at the latest, and stops it waiting for a connection.
+     * Every state transition except the one to DONE goes through this method.
+     */
     private void await(Call call, Call.State state, long untilMs) {
         call.unpark();
         call.state = state;
@@ -175,7 +188,7 @@ final class Dispatcher implements ConnectionManager.Events {
         if (call.wrongGroups > 0) {
             routes.alternate(call);
         }
-        // Jitter: half to one and a half, so that those who failed together do not come back together (HAZARDS A4).
+        // Wait 0.5 to 1.5 times the delay, so that calls that failed together do not retry together (HAZARDS A4).
         rest(call, nowMs + waitMs / 2 + transport.random().nextLong(waitMs + 1));
     }
 
@@ -221,7 +234,7 @@ final class Dispatcher implements ConnectionManager.Events {
             call.exposed--;
         }
         if (attempt.groupId != call.groupId && !refused.code().equals(Response.Code.SESSION_EXPIRED)) {
-            return; // The call has gone on to another group, and waits for that one.
+            return; // The call has been rerouted to another group and awaits that group's response.
         }
         call.lastCode = refused.code();
         call.lastRefusal = node.name + ": " + refused.message();
@@ -251,7 +264,10 @@ final class Dispatcher implements ConnectionManager.Events {
         }
     }
 
-    /** The shard has moved, or is between two groups: the other one is asked at once, then both in turn. */
+    /**
+     * Handles a WRONG_GROUP rejection, which means that the shard has migrated or is migrating. The other group is
+     * tried immediately, and after that the two groups are tried alternately with backoff.
+     */
     private void wrongGroup(Call call, NodeLink node, long nowMs) {
         refreshMap(nowMs);
         if (!nodes.isMember(call.groupId, node.nodeId)) {
@@ -267,7 +283,10 @@ final class Dispatcher implements ConnectionManager.Events {
         rest(call, nowMs + waitMs / 2 + transport.random().nextLong(waitMs / 2 + 1));
     }
 
-    /** The other replicas are asked at once, then the leader, which has all there is; then all again after a while. */
+    /**
+     * Handles a replica whose data is too stale for a read. The other replicas are tried immediately, then the leader,
+     * which has the latest data. If all of them fail, the round starts again after a backoff.
+     */
     private void tooOld(Call call, NodeLink node, long nowMs) {
         if (call.anyReplica() && !routes.allTooOld(call)) {
             call.tooOld++;
@@ -281,7 +300,7 @@ final class Dispatcher implements ConnectionManager.Events {
 
     private void notLeader(Call call, NodeLink node, int hint, long nowMs) {
         nodes.forgetLeader(call.groupId, node);
-        // The node may have meant the group that owns the shard as far as it knows, which is another one.
+        // The hint may name the leader of a different group, which the node believes to own the shard.
         boolean member = call.groupId == Call.NO_GROUP || nodes.isMember(call.groupId, hint);
         if (hint != 0 && !member) {
             refreshMap(nowMs);
@@ -289,7 +308,7 @@ final class Dispatcher implements ConnectionManager.Events {
         NodeLink hinted = hint == node.nodeId || !member ? null : nodes.byId(hint);
         boolean good = Routes.isGood(hinted, nowMs);
         boolean knownIsGood = Routes.isGood(nodes.byId(nodes.leader(call.groupId)), nowMs);
-        // A leader that somebody else named or that answered stays until it denies itself.
+        // Keep a healthy known leader, whether it was hinted or responded itself, until it denies being the leader.
         boolean news = good && !knownIsGood && nodes.setLeader(call.groupId, hint);
         NodeLink leader = nodes.byId(nodes.leader(call.groupId));
         if ((good || knownIsGood) && call.hops < 3 && Routes.usable(call, leader, nowMs)) {
@@ -303,7 +322,7 @@ final class Dispatcher implements ConnectionManager.Events {
         }
     }
 
-    /** Sends the group's waiting calls now: there is a new leader. */
+    /** Immediately resends a group's calls that are backing off, because the group has a new leader. */
     private void wakeGroup(int groupId, long nowMs) {
         Long lastMs = leaderNewsMs.get(groupId);
         if (lastMs != null && nowMs < lastMs + LEADER_NEWS_MS) {
@@ -318,8 +337,8 @@ final class Dispatcher implements ConnectionManager.Events {
     }
 
     /**
-     * The session was pushed out. If this was the only sending, the write has not happened and gets a new name; else
-     * nobody knows (HAZARDS E4).
+     * Handles a write whose session the nodes have evicted. If no other attempt is in doubt, the write was not applied
+     * and is retried with a new tag. Otherwise its outcome is unknown (HAZARDS E4).
      */
     private void sessionExpired(Call call, long rememberedFromMs) {
         call.exposed--;
@@ -341,14 +360,20 @@ final class Dispatcher implements ConnectionManager.Events {
         backOff(call, transport.nowMs());
     }
 
-    /** Nobody of the shard's group is there: it may have left for good, with its shards where the map does not say. */
+    /**
+     * Refreshes the shard map when a shard's group cannot be reached. The group may have been removed, and its shards
+     * moved, since the cached map was received.
+     */
     private void lookElsewhere(Call call, long nowMs) {
         if (call.shardId >= 0) {
             refreshMap(nowMs);
         }
     }
 
-    /** Asks one node after the other for its map, but not all calls ask at once. */
+    /**
+     * Requests the shard map from the nodes in round-robin order. Refreshes are rate-limited, and only one is in flight
+     * at a time, however many calls need it.
+     */
     private void refreshMap(long nowMs) {
         if (refreshing || nowMs < refreshedMs + ClientConfig.REFRESH_MS) {
             return;
@@ -376,7 +401,7 @@ final class Dispatcher implements ConnectionManager.Events {
         }
     }
 
-    /** Sends a waiting call to its shard's new owner, or to the group that the shard is on its way to. */
+    /** Reroutes a waiting call to its shard's new owner, or to the target group of the shard's migration. */
     private void follow(Call call, ShardMap before) {
         ShardMap map = nodes.map();
         boolean waits =
@@ -392,7 +417,8 @@ final class Dispatcher implements ConnectionManager.Events {
             return;
         }
         if (waits) {
-            route(call); // With a sending still open at the old owner: the tag is the same, so both may come through.
+            // An attempt may still be pending at the old owner. Both have the same tag, so it is safe if both arrive.
+            route(call);
         }
     }
 
@@ -437,7 +463,10 @@ final class Dispatcher implements ConnectionManager.Events {
         }
     }
 
-    /** Ends the calls for which every endpoint has said what no waiting will change. */
+    /**
+     * Fails the calls that are waiting for the first shard map if every endpoint has failed with an error that retrying
+     * will not fix.
+     */
     private void giveUpIfHopeless() {
         for (Call call : List.copyOf(active)) {
             if (call.state == Call.State.NO_MAP && nodes.areHopeless(call.startedMs)) {
@@ -453,7 +482,7 @@ final class Dispatcher implements ConnectionManager.Events {
         }
     }
 
-    /** Looks after everything whose time has come. */
+    /** Processes all retries, call deadlines and connection timeouts that are due, and schedules the next timer. */
     void wake() {
         long nowMs = transport.nowMs();
         wakeAtMs = Long.MAX_VALUE;
@@ -513,7 +542,8 @@ final class Dispatcher implements ConnectionManager.Events {
             lookElsewhere(call, nowMs);
         }
         if (call.wrongGroups > 0 && call.state != Call.State.BACKOFF) {
-            routes.alternate(call); // This group is silent; the other one may serve the shard.
+            // This group is unresponsive, and the migration's other group may be serving the shard.
+            routes.alternate(call);
         }
         route(call);
     }
@@ -522,7 +552,7 @@ final class Dispatcher implements ConnectionManager.Events {
         node.suspectUntilMs = nowMs + 2 * config.silentMs();
     }
 
-    /** Completes the call; exactly one of result and failure is given. */
+    /** Completes a call and releases its resources. Exactly one of {@code result} and {@code failure} is non-null. */
     private void finish(Call call, Result result, KvException failure) {
         call.state = Call.State.DONE;
         for (Call.Attempt attempt : call.open) {
@@ -555,7 +585,7 @@ final class Dispatcher implements ConnectionManager.Events {
 
     private void admitQueued() {
         if (admitting) {
-            return; // The loop below goes on; a call that ends at once must not add to the stack.
+            return; // Avoid recursion when an admitted call finishes immediately; the outer loop continues.
         }
         admitting = true;
         while (!closed && !queued.isEmpty() && active.size() < config.maxInFlight()) {
@@ -564,7 +594,10 @@ final class Dispatcher implements ConnectionManager.Events {
         admitting = false;
     }
 
-    /** A write's number is free, unless the outcome is unknown: then somebody may still repeat it by its request id. */
+    /**
+     * Releases a finished write's sequence number. If the outcome is unknown, the session is retired instead, because
+     * the write may still be retried with its request id.
+     */
     private void settle(Call call, KvException failure) {
         if (failure != null && failure.outcome() == KvException.Outcome.UNKNOWN) {
             call.session.retire();
@@ -583,7 +616,10 @@ final class Dispatcher implements ConnectionManager.Events {
         }
     }
 
-    /** Ends every call; {@code failure} makes the exception of one. */
+    /**
+     * Fails all unfinished calls and rejects new ones. {@code failureMapper} receives each call with its default
+     * "client closed" exception, and returns the exception to fail it with.
+     */
     void close(BiFunction<Call, KvException, KvException> failure) {
         closed = true;
         List<Call> rest = new ArrayList<>(active);

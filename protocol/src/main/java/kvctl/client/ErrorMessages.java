@@ -14,13 +14,19 @@ import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
 
-/** What a user is told when a call fails: what happened, where, what to do; one line. */
+/**
+ * Creates the {@link KvException} for a failed call. Each message is one line that says what happened and where, and a
+ * hint may say what to do next.
+ */
 final class ErrorMessages {
     private static final int KEY_SHOWN = 40;
 
     private ErrorMessages() {}
 
-    /** The failure behind what a future or a callback holds; anything that is none is a bug. */
+    /**
+     * Unwraps the {@link KvException} from a failure that a future or callback reported. Any other exception is a bug
+     * and is wrapped as an internal error.
+     */
     static KvException behind(Throwable thrown) {
         Throwable cause = thrown;
         while (cause instanceof CompletionException && cause.getCause() != null) {
@@ -64,7 +70,8 @@ final class ErrorMessages {
         }
         boolean onlyRefused = code == KvException.Code.CONFLICT && call.exposed <= 1;
         if (call.repeated && (code == KvException.Code.BAD_REQUEST || onlyRefused)) {
-            return KvException.definite(code, refused.message()); // As it was refused each time before.
+            // Any earlier attempt with this id was rejected in the same way.
+            return KvException.definite(code, refused.message());
         }
         boolean byTheCluster = code == KvException.Code.BAD_REQUEST || code == KvException.Code.CONFLICT;
         return of(call, code, byTheCluster ? refused.message() : node.name + ": " + refused.message());
@@ -102,12 +109,15 @@ final class ErrorMessages {
                 what(call) + " waited " + seconds(call.timeoutMs) + " in this client, behind other requests.");
     }
 
-    /** The task that it is a part of is over. */
+    /**
+     * Returns the error for a call that was not sent because its shared deadline had passed or its caller had cancelled
+     * it.
+     */
     static KvException tooLate(Call call) {
         return of(call, KvException.Code.TIMED_OUT, what(call) + " was not sent, because its time limit had passed.");
     }
 
-    /** The time is over, or the only node that could answer is not there. */
+    /** Returns the error for a call that has timed out, or that cannot reach any node that could serve it. */
     static KvException atDeadline(Call call, ConnectionManager nodes, long nowMs) {
         if (call.write && call.exposed > 0) {
             return unknown(
@@ -142,10 +152,14 @@ final class ErrorMessages {
                 : noLeader(call, nodes, nowMs);
     }
 
-    /** Who may answer does answer, but can't promise what was asked. */
+    /**
+     * Returns the error for a read that the eligible nodes responded to, but could not serve with the requested
+     * consistency.
+     */
     private static KvException notYet(Call call, long nowMs) {
         String who = call.fixed() ? "" : "No replica of shard " + call.shardId + " is as fresh as requested: ";
-        String said = open(call.lastRefusal).replaceFirst("^(\\S+): \\1 ", "$1 "); // Nodes begin with their name.
+        // Avoid repeating the node's name, which its own messages start with.
+        String said = open(call.lastRefusal).replaceFirst("^(\\S+): \\1 ", "$1 ");
         return new KvException(
                 codeOf(call.lastCode),
                 KvException.Outcome.NOT_APPLIED,
@@ -156,7 +170,10 @@ final class ErrorMessages {
                 null);
     }
 
-    /** The shard has no owner, or its owner is gone from the map since the call was there. */
+    /**
+     * Returns the error for a call whose shard has no owner, or whose group has been removed from the shard map since
+     * the call was routed.
+     */
     private static KvException nobody(Call call, ConnectionManager nodes, long nowMs) {
         if (call.shardId < 0) {
             return KvException.definite(KvException.Code.BAD_REQUEST, name(call) + " no longer exists.");
@@ -171,7 +188,10 @@ final class ErrorMessages {
                 null);
     }
 
-    /** Whoever was asked last does not serve the shard: it is on its way, or the map is behind. */
+    /**
+     * Returns the error for a call whose last rejection was WRONG_GROUP: either the shard is migrating or the shard map
+     * is out of date.
+     */
     private static KvException notServed(Call call, ConnectionManager nodes, long nowMs) {
         ShardMap.Group owner = nodes.map().owner(call.shardId);
         ShardMap.Group target = nodes.map().taker(call.shardId);
@@ -286,7 +306,8 @@ final class ErrorMessages {
         String shard = call.toProgram ? "The cluster" : name(call);
         String waited = waited(call, nowMs);
         boolean areGone = down.stream().allMatch(node -> codeOf(node) == KvException.Code.UNREACHABLE);
-        if (down.size() == replicas.size() && (areGone || call.lastCode == null)) { // Who has answered is only busy.
+        if (down.size() == replicas.size() && (areGone || call.lastCode == null)) {
+            // A node that rejected the call earlier is only busy.
             return KvException.definite(
                     KvException.Code.UNREACHABLE, shard + " can't be reached: " + problems(down) + ". " + waited);
         }
@@ -317,7 +338,9 @@ final class ErrorMessages {
                         + ". " + waited);
     }
 
-    /** "2 of 3 refused the connection (n1, n5)" for each kind of problem. */
+    /**
+     * Lists nodes grouped by their connection problem, for example "n1, n5 refused the connection; n2 did not respond".
+     */
     private static String problems(List<NodeLink> nodes) {
         Map<String, List<NodeLink>> byProblem = new LinkedHashMap<>();
         for (NodeLink node : nodes) {
@@ -347,7 +370,10 @@ final class ErrorMessages {
         return String.format(Locale.ROOT, "%.1f s", ms / 1000.0);
     }
 
-    /** Text as it is, cut when long; what is no text or can't be printed as {@code \xHH}. */
+    /**
+     * Formats a key for an error message. Long keys are truncated, control characters are escaped as {@code \xHH}, and
+     * a key that is not valid UTF-8 is decoded as ISO-8859-1.
+     */
     static String shown(byte[] key) {
         StringBuilder out = new StringBuilder();
         String text;

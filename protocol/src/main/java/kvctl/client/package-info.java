@@ -1,5 +1,7 @@
 /**
- * The client of a cluster: finds the leader of a key's group, retries safely, and reports a timeout as unknown. A
- * one-shot command runs through here, so nothing heavy may be loaded.
+ * The Java client for a kvctl cluster. It routes each request to the leader of the Raft group that owns the key,
+ * retries idempotently, and reports the outcome of a timed-out write as unknown.
+ *
+ * <p>Short-lived CLI commands use this package, so it must not load libraries that slow down JVM startup.
  */
 package kvctl.client;
