@@ -22,15 +22,16 @@ import kvctl.protocol.ShardStatus;
 import kvctl.protocol.Txn;
 
 /**
- * A client of a cluster. Finds the leader of a key's shard, repeats what was lost under the same name until the time is
- * over, so that each write takes effect at most once (HAZARDS E1, E9), and says honestly when it can't know.
+ * A client for a kvctl cluster. It routes each request to the leader of the key's shard and retries until the request
+ * times out. Retries carry the same request id, so each write takes effect at most once (HAZARDS E1, E9). If the client
+ * cannot tell whether a write was applied, it reports the outcome as unknown.
  *
- * <p>Every future completes exactly once: with a {@link Result}, or with a {@link KvException} whose outcome is definite or
- * unknown. Futures complete on the client's own thread, so what is chained to them must not block; the methods that wait
- * refuse to be called there. Requests of one client run side by side, in no promised order; wait for one before sending what
- * depends on it. All methods are safe to call from any thread.
+ * <p>Every future completes exactly once, either with a {@link Result} or with a {@link KvException} whose outcome is
+ * definite or unknown. Futures complete on the client's I/O thread, so callbacks must not block, and the blocking
+ * methods throw if they are called on that thread. Requests run concurrently, with no ordering guarantee: wait for a
+ * request to complete before sending one that depends on it. All methods are thread-safe.
  *
- * <p>Keys, values and transactions are copied before a method returns, so the caller may reuse its arrays at once.
+ * <p>Keys, values and transactions are copied before a method returns, so the caller may reuse its arrays immediately.
  */
 public final class KvClient implements AutoCloseable {
     private final Transport transport;
@@ -41,7 +42,7 @@ public final class KvClient implements AutoCloseable {
     private final Ack ack;
     private final SharedDeadline task;
     private final boolean zeroCopy;
-    /** A year; what is asked for beyond that would overflow the clock. */
+    /** One year. Request timeouts are capped at this value so that deadlines cannot overflow. */
     private static final long LONGEST_MS = 365L * 24 * 3_600_000;
 
     private volatile long requestTimeoutMs;
@@ -71,7 +72,10 @@ public final class KvClient implements AutoCloseable {
         this.dispatcher = same.dispatcher;
     }
 
-    /** A client of these nodes ({@code host:port}), with the defaults. Connects when first used. */
+    /**
+     * Creates a client with default settings for the given {@code host:port} endpoints. The client connects on first
+     * use.
+     */
     public static KvClient connect(String... endpoints) {
         return builder().endpoints(List.of(endpoints)).build();
     }
@@ -80,45 +84,55 @@ public final class KvClient implements AutoCloseable {
         return new Builder();
     }
 
-    /** Time limit of the requests from now on. */
+    /** Sets the timeout for subsequent requests. */
     public void setRequestTimeoutMs(long timeoutMs) {
         requestTimeoutMs = Math.min(timeoutMs, LONGEST_MS);
     }
 
     /**
-     * This client with other reads; connections and what it has seen are shared, and it is closed with this one. A read
-     * never returns less than this client has seen or written before, stale ones too.
+     * Returns a view of this client with different read consistency. The view shares this client's connections and
+     * session watermarks, and is closed together with it. Even a stale read never returns data older than what this
+     * client has already read or written.
      *
-     * @param newReads null: as the cluster's topology says, which is linearizable unless it asks for less
+     * @param newReads the read options, or null for the default in the cluster's topology, which is linearizable unless
+     *     configured otherwise
      */
     public KvClient with(Reads newReads) {
         return new KvClient(this, newReads, ack, task);
     }
 
     /**
-     * This client with writes that are acknowledged by others, except for a cas, which waits for a majority in any case;
-     * shared and closed as above.
+     * Returns a view of this client with a different write acknowledgement level. A compare-and-set always waits for a
+     * majority. The view shares this client's connections and session watermarks, and is closed together with it.
      *
-     * @param newAck null: as the cluster's topology says, which is a majority unless it asks for less
+     * @param newAck the acknowledgement level, or null for the default in the cluster's topology, which is a majority
+     *     unless configured otherwise
      */
     public KvClient with(Ack newAck) {
         return new KvClient(this, reads, newAck, task);
     }
 
     /**
-     * This client for one task: its requests have so much time together, from now on, and none is sent once {@code gone} says
-     * that nobody waits for them; shared and closed as above.
+     * Returns a view of this client whose requests all share one deadline, {@code timeMs} from now. No further request
+     * is sent once {@code cancelled} returns true. The view shares this client's connections and session watermarks,
+     * and is closed together with it.
      */
     public KvClient during(long timeMs, BooleanSupplier gone) {
         return new KvClient(this, reads, ack, new SharedDeadline(transport.nowMs() + timeMs, gone));
     }
 
-    /** Linearizable read, unless {@link #with(Reads)} or the cluster's topology asks for less. */
+    /**
+     * Reads the value of a key. The read is linearizable unless {@link #with(Reads)} or the cluster's topology selects
+     * weaker consistency.
+     */
     public CompletableFuture<Result> getAsync(byte[] key) {
         return readAsync(Op.GET, key);
     }
 
-    /** Any read of one key, as fresh as a get; holds what was asked in place of the value. */
+    /**
+     * Performs any single-key read operation, with the same consistency as {@link #getAsync}. The result holds the
+     * operation's output in place of the key's value.
+     */
     public CompletableFuture<Result> readAsync(Op op, byte[] key) {
         return startRead(op, copy(key));
     }
@@ -128,11 +142,13 @@ public final class KvClient implements AutoCloseable {
     }
 
     /**
-     * Any write; those below are short for it.
+     * Performs any single-key write operation. The put, append, delete and compare-and-set methods are shorthands for
+     * this one.
      *
-     * @param expectedVersion of a delete or cas, as they say; a put or append doesn't look at it
-     * @param value null for a delete
-     * @param id repeats the write of that id; null: a new write
+     * @param expectedVersion the version condition of a delete or compare-and-set, as described for those methods;
+     *     ignored by put and append
+     * @param value the value to write, or null for a delete
+     * @param id the request id of the write to retry, or null for a new write
      */
     public CompletableFuture<Result> writeAsync(Op op, byte[] key, long expectedVersion, byte[] value, RequestId id) {
         return startWrite(op, copy(key), expectedVersion, copy(value), id);
@@ -173,12 +189,18 @@ public final class KvClient implements AutoCloseable {
         return deleteAsync(key, 0, id);
     }
 
-    /** Deletes if the key's version is {@code expectedVersion}; 0: whichever it is. */
+    /**
+     * Deletes a key if its version equals {@code expectedVersion}. An expected version of 0 deletes the key
+     * unconditionally.
+     */
     public CompletableFuture<Result> deleteAsync(byte[] key, long expectedVersion, RequestId id) {
         return writeAsync(Op.DELETE, key, expectedVersion, null, id);
     }
 
-    /** Puts if the key's version is {@code expectedVersion}; 0: if there is no such key. */
+    /**
+     * Performs a compare-and-set: writes the value if the key's version equals {@code expectedVersion}. An expected
+     * version of 0 means that the key must not exist.
+     */
     public CompletableFuture<Result> casAsync(byte[] key, long expectedVersion, byte[] value) {
         return casAsync(key, expectedVersion, value, null);
     }
@@ -188,9 +210,10 @@ public final class KvClient implements AutoCloseable {
     }
 
     /**
-     * Carries out a transaction; the result is {@linkplain Result#done done} if its conditions held. It waits for a majority in any case.
+     * Executes a transaction. {@link Result#done} is true if its conditions held. A transaction always waits for a
+     * majority, whatever the acknowledgement level.
      *
-     * @param id repeats the transaction of that id; null: a new one
+     * @param id the request id of the transaction to retry, or null for a new transaction
      */
     public CompletableFuture<Result> txnAsync(Txn txn, RequestId id) {
         return startTxn(copy(txn), id);
@@ -208,7 +231,7 @@ public final class KvClient implements AutoCloseable {
         return await(txnAsync(txn, null));
     }
 
-    /** Puts a key that ends after this time, and not before. */
+    /** Writes a key with a TTL. The key expires once {@code ttl} has elapsed, and never earlier. */
     public Result put(String key, String value, Duration ttl) {
         if (ttl.toMillis() < 1) {
             throw KvException.definite(KvException.Code.BAD_REQUEST, "A key lives for at least 1 ms.");
@@ -216,67 +239,79 @@ public final class KvClient implements AutoCloseable {
         return await(startTxn(Txn.of(Txn.Write.put(utf8(key), utf8(value), ttl.toMillis())), null));
     }
 
-    /** Adds to the integer that a key holds, or to 0 if it is missing, and returns the sum. */
+    /**
+     * Atomically adds {@code delta} to the integer stored at a key and returns the new value. A missing key counts as
+     * 0.
+     */
     public long incr(String key, long by) {
         return await(startTxn(Txn.of(Txn.Write.incr(utf8(key), by)), null)).sum();
     }
 
     /**
-     * Follows the changes of a key or a prefix, or the messages on channels, until the watch is closed.
+     * Starts watching the changes to a key or prefix, or the messages on pub/sub channels, until the watch is closed.
      *
-     * @param after a {@linkplain Watch#position position}, such as a version of the key; null: now
+     * @param after the {@linkplain Watch#position position} to resume after, such as a version of the key, or null to
+     *     start from now
      */
     public Watch watch(KeyEvent.Scope scope, byte[] watched, String after) {
         KvClient timeless = new KvClient(this, null, null, SharedDeadline.NONE);
         return new Watch(timeless, transport::nowMs, config.silentMs() / 2, scope, watched).begin(after);
     }
 
-    /** The newest shard map, asked of any node. */
+    /** Fetches the latest shard map from any node. */
     public CompletableFuture<ShardMap> mapAsync() {
         return start(new Call.Builder("map", tag -> new Request.GetMap()))
                 .thenApply(result -> ((Response.MapReply) result.response()).map());
     }
 
-    /** What a node says of itself; fails at once if it can't be reached. */
+    /** Fetches the status of a node. Fails immediately if the node is unreachable. */
     public CompletableFuture<NodeStatus> statusAsync(int nodeId) {
         return statusAsync(nodeId, Long.MAX_VALUE);
     }
 
-    /** As above, and waits at most {@code limitMs}. */
+    /**
+     * Fetches the status of a node, waiting at most {@code timeoutMs}. Fails immediately if the node is unreachable.
+     */
     public CompletableFuture<NodeStatus> statusAsync(int nodeId, long limitMs) {
         return askNode("status", nodeId, new Request.GetStatus(), limitMs)
                 .thenApply(answer -> ((Response.StatusReply) answer).status());
     }
 
-    /** What the node at {@code host:port} says of itself; fails at once if it can't be reached. */
+    /** Fetches the status of the node at {@code host:port}. Fails immediately if the node is unreachable. */
     public CompletableFuture<NodeStatus> statusAsync(String address) {
         Call.Builder builder = new Call.Builder("status", tag -> new Request.GetStatus());
         builder.address = address;
         return start(builder).thenApply(result -> ((Response.StatusReply) result.response()).status());
     }
 
-    /** The release that a node runs; fails if it is too old to tell, or can't be reached within {@code limitMs}. */
+    /**
+     * Fetches the kvctl version that a node runs. Fails if the node's release does not support this request, or if the
+     * node cannot be reached within {@code timeoutMs}.
+     */
     public CompletableFuture<String> versionAsync(int nodeId, long limitMs) {
         return askNode("version", nodeId, new Request.GetVersion(), limitMs)
                 .thenApply(answer -> ((Response.VersionReply) answer).version());
     }
 
-    /** What a node sees of its groups, see {@link Request.GetSight}; fails as {@link #versionAsync} does. */
+    /**
+     * Fetches a node's diagnostics for its Raft groups; see {@link Request.GetSight}. Fails under the same conditions
+     * as {@link #versionAsync}.
+     */
     public CompletableFuture<NodeSight> sightAsync(int nodeId, long after, long limitMs) {
         return askNode("sight", nodeId, new Request.GetSight(after), limitMs)
                 .thenApply(answer -> ((Response.SightReply) answer).sight());
     }
 
     /**
-     * Asks one node about faults that are made on purpose; fails at once if it can't be reached.
+     * Sends a fault injection request to one node. Fails immediately if the node is unreachable.
      *
-     * @return {@link Response.Ok}, {@link Response.FaultsReply} or {@link Response.ProbesReply}
+     * @return a future of {@link Response.Ok}, {@link Response.FaultsReply} or {@link Response.ProbesReply}
      */
     public CompletableFuture<Response> faultsAsync(int nodeId, Request.OfFaults request, long limitMs) {
         return askNode("faults", nodeId, request, limitMs);
     }
 
-    /** Asks the group's leader to hand over to another replica. */
+    /** Requests that a group's leader transfer leadership to another replica. */
     public CompletableFuture<Result> transferAsync(int groupId, int toNodeId) {
         Call.Builder builder = new Call.Builder("transfer", tag -> new Request.TransferLeadership(groupId, toNodeId));
         builder.groupId = groupId;
@@ -284,15 +319,16 @@ public final class KvClient implements AutoCloseable {
     }
 
     /**
-     * Asks the controller for the next configuration. Fails with CONFLICT if another change is under way; if no answer
-     * comes to one that was sent, it is unknown whether the change will be carried out.
+     * Submits a configuration change to the controller. Fails with CONFLICT if another change is in progress. If the
+     * request was sent but no response arrives, it is unknown whether the change will take effect.
      *
-     * @param expectedNumber only if this is the newest configuration's number; 0: whichever it is
-     * @param planOnly only says what would be done
+     * @param expectedNumber the number that the latest configuration must have, or 0 to apply the change
+     *     unconditionally
+     * @param planOnly whether to do a dry run, which only reports what would change
      */
     public CompletableFuture<Response.Reconfigured> reconfigureAsync(
             Change change, long expectedNumber, boolean planOnly) {
-        // Runs once on the loop, so that each sending has the same id.
+        // The request factory runs only once, on the event loop, so all retries carry the same id.
         Call.Builder builder = new Call.Builder(
                 planOnly ? "plan" : Call.verb(change),
                 tag -> new Request.Reconfigure(
@@ -302,7 +338,10 @@ public final class KvClient implements AutoCloseable {
         return start(builder).thenApply(result -> (Response.Reconfigured) result.response());
     }
 
-    /** Linearizable read of a configuration; 0: the newest. */
+    /**
+     * Performs a linearizable read of the configuration with the given number, or of the latest configuration if the
+     * number is 0.
+     */
     public CompletableFuture<Response.ConfigurationReply> configurationAsync(long number) {
         Call.Builder builder = new Call.Builder("query", tag -> new Request.GetConfiguration(number));
         builder.groupId = ShardMap.CONTROLLER;
@@ -310,10 +349,11 @@ public final class KvClient implements AutoCloseable {
     }
 
     /**
-     * Pauses, resumes or throttles moves.
+     * Pauses, resumes or throttles shard migrations.
      *
-     * @param paused null: as it is
-     * @param bytesPerS most bytes per second that a group takes in; 0: no limit; negative: as it is
+     * @param paused true to pause, false to resume, or null to leave this setting unchanged
+     * @param bytesPerS the maximum rate at which a group receives data, in bytes per second; 0 for no limit, or
+     *     negative to leave the limit unchanged
      */
     public CompletableFuture<Result> steerMovesAsync(Boolean paused, long bytesPerS) {
         Call.Builder builder = new Call.Builder("migrate", tag -> new Request.SteerMoves(paused, bytesPerS));
@@ -322,23 +362,27 @@ public final class KvClient implements AutoCloseable {
         return start(builder);
     }
 
-    /** What a node says of the shards of its replicas; fails at once if it can't be reached. */
+    /** Fetches the status of the shards that a node's replicas hold. Fails immediately if the node is unreachable. */
     public CompletableFuture<List<ShardStatus>> shardsAsync(int nodeId) {
         return shardsAsync(nodeId, Long.MAX_VALUE);
     }
 
-    /** As above, and waits at most {@code limitMs}. */
+    /**
+     * Fetches the status of the shards that a node's replicas hold, waiting at most {@code timeoutMs}. Fails
+     * immediately if the node is unreachable.
+     */
     public CompletableFuture<List<ShardStatus>> shardsAsync(int nodeId, long limitMs) {
         return askNode("shards", nodeId, new Request.GetShards(), limitMs)
                 .thenApply(answer -> ((Response.ShardsReply) answer).shards());
     }
 
     /**
-     * The keys that begin with {@code prefix}, from {@code from} on, in key order over all shards. The rows come page by
-     * page and each page is linearizable within its shard, or as {@link #with(Reads)} says; there is no snapshot of all.
+     * Returns a cursor over the keys that start with {@code prefix}, in key order across all shards. Rows are fetched
+     * in pages. Each page is linearizable within its shard, unless {@link #with(Reads)} selects weaker consistency, but
+     * the scan as a whole is not a snapshot.
      *
-     * @param from first key (inclusive); empty for the beginning
-     * @param limit most rows in all
+     * @param from the first key (inclusive), or empty to start at the beginning
+     * @param limit the maximum total number of rows
      */
     public Scan scan(byte[] prefix, byte[] from, long limit) {
         return new Scan(this, copy(prefix), copy(from), limit);
@@ -364,7 +408,7 @@ public final class KvClient implements AutoCloseable {
         return await(casAsync(key, expectedVersion, value));
     }
 
-    /** The key's value as text, or null if there is no such key. */
+    /** Returns the value of a key decoded as UTF-8, or null if the key does not exist. */
     public String get(String key) {
         byte[] value = await(startRead(Op.GET, utf8(key))).value();
         return value == null ? null : new String(value, StandardCharsets.UTF_8);
@@ -375,9 +419,9 @@ public final class KvClient implements AutoCloseable {
     }
 
     /**
-     * Waits for one of this client's futures.
+     * Blocks until a future returned by this client completes, and returns its result.
      *
-     * @throws KvException as the future has it; also if the waiting thread is interrupted, with an unknown outcome
+     * @throws KvException if the future fails, or with an unknown outcome if the waiting thread is interrupted
      */
     public <T> T await(CompletableFuture<T> future) {
         if (transport.inLoop()) {
@@ -393,17 +437,20 @@ public final class KvClient implements AutoCloseable {
         }
     }
 
-    /** The {@link KvException} behind what a future or a callback holds. */
+    /** Unwraps the {@link KvException} from a failure that a future or callback reported. */
     public static KvException failure(Throwable thrown) {
         return ErrorMessages.behind(thrown);
     }
 
-    /** Requests that have no answer yet. */
+    /** Returns the number of requests that have not completed yet, including those queued in the client. */
     public int inFlight() {
         return waiting.get();
     }
 
-    /** Ends the connections; whatever is under way fails, as unknown if it may be applied. Returns at once. */
+    /**
+     * Closes the client and its connections without blocking. Pending requests fail, with an unknown outcome if they
+     * may have been applied.
+     */
     @Override
     public void close() {
         transport.execute(() -> {
@@ -413,16 +460,18 @@ public final class KvClient implements AutoCloseable {
     }
 
     /**
-     * One page of one shard's keys, which {@link #scan} joins; the next one begins behind its last key.
+     * Fetches one page of one shard's keys. The next page starts after this page's last key. {@link #scan} merges such
+     * pages across shards.
      *
-     * @param limit most rows; {@link Request.Scan#COUNT}: they are only counted
-     * @return holds a {@link Response.Page} or {@link Response.Counted}
+     * @param limit the maximum number of rows, or {@link Request.Scan#COUNT} to count the rows instead of returning
+     *     them
+     * @return a future whose result holds a {@link Response.Page} or {@link Response.Counted}
      */
     public CompletableFuture<Result> pageAsync(int shardId, byte[] prefix, byte[] from, int limit) {
         Request.Scan request = new Request.Scan(shardId, copy(prefix), copy(from), limit);
         Call.Builder builder = new Call.Builder("scan", tag -> request);
         builder.shardId = shardId;
-        // A node that has met only ended keys says how far it has come.
+        // A node that found only expired keys responds with the key at which to continue.
         return start(reading(builder))
                 .thenCompose(result -> limit != Request.Scan.COUNT && result.response() instanceof Response.Counted none
                         ? pageAsync(shardId, request.prefix(), none.next(), limit)
@@ -430,11 +479,12 @@ public final class KvClient implements AutoCloseable {
     }
 
     /**
-     * One page of a shard as it was at one moment, see {@link Request.ReadView}.
+     * Fetches one page of a point-in-time snapshot of a shard; see {@link Request.ReadView}.
      *
-     * @param nodeId who is asked, with {@link Reads#STALE} also without a leader; 0: who leads, for a first page only
-     * @param viewId 0 for a first page
-     * @return holds a {@link Response.ViewPage}
+     * @param nodeId the node to read from, which with {@link Reads#STALE} responds even without a leader; 0 selects the
+     *     leader and is valid only for the first page
+     * @param viewId the snapshot id that the first page returned, or 0 to request the first page
+     * @return a future whose result holds a {@link Response.ViewPage}
      */
     public CompletableFuture<Result> viewAsync(int shardId, int nodeId, long viewId, byte[] from) {
         Request request = new Request.ReadView(shardId, viewId, copy(from));
@@ -445,9 +495,9 @@ public final class KvClient implements AutoCloseable {
     }
 
     /**
-     * Puts rows of a backup back, see {@link Request.Restore}.
+     * Restores rows from a backup into a shard; see {@link Request.Restore}.
      *
-     * @param id repeats the request of that id; null: a new one
+     * @param id the id of the request to retry, or null for a new request
      */
     public CompletableFuture<Result> restoreAsync(int shardId, long version, List<Response.Row> rows, RequestId id) {
         List<Response.Row> copies = rows.stream().map(this::copy).toList();
@@ -464,7 +514,7 @@ public final class KvClient implements AutoCloseable {
         return builder;
     }
 
-    /** Only this node can answer. */
+    /** Sends a request to one specific node, without failing over to another. */
     CompletableFuture<Response> askNode(String verb, int nodeId, Request request, long limitMs) {
         Call.Builder builder = new Call.Builder(verb, tag -> request);
         builder.nodeId = nodeId;
@@ -535,7 +585,7 @@ public final class KvClient implements AutoCloseable {
                 ErrorMessages.bug(cause, failure.outcome(), failure.requestId().orElse(null)));
     }
 
-    /** Settings of a client; each has a default but the endpoints. */
+    /** Builds a {@link KvClient}. Every setting except the endpoints has a default. */
     public static final class Builder {
         private List<String> endpoints = List.of();
         private String clusterId = "";
@@ -551,67 +601,85 @@ public final class KvClient implements AutoCloseable {
 
         private Builder() {}
 
-        /** {@code host:port} of some or all nodes; the others are learned. */
+        /** Sets the {@code host:port} addresses of some or all nodes. The client discovers the other nodes. */
         public Builder endpoints(List<String> value) {
             endpoints = new ArrayList<>(value);
             return this;
         }
 
-        /** Only this cluster will do; otherwise the first that answers. */
+        /**
+         * Restricts the client to the cluster with this id. By default, the client accepts the first cluster that
+         * responds.
+         */
         public Builder clusterId(String value) {
             clusterId = value;
             return this;
         }
 
-        /** What the client calls itself to the nodes. */
+        /** Sets the name by which the client identifies itself to nodes. */
         public Builder name(String value) {
             name = value;
             return this;
         }
 
-        /** What opens more than everybody may do; default: nothing. */
+        /**
+         * Sets the access token and TLS certificates. The default is {@link Credentials#NONE}, which gives anonymous
+         * access only.
+         */
         public Builder credentials(Credentials value) {
             credentials = value;
             return this;
         }
 
         /**
-         * The client counts as being beside the node with this id: faults between that one and others are its own, too,
-         * where nodes obey faults. Default 0: nowhere.
+         * Treats the client as co-located with a node for fault injection: network faults between that node and other
+         * nodes also affect this client, on nodes that allow fault injection. The default, 0, means no node.
          */
         public Builder at(int nodeId) {
             at = nodeId;
             return this;
         }
 
-        /** Until a request without an answer is given up; default 2000. */
+        /**
+         * Sets how long the client waits for a response, including retries, before a request fails. The default is 2000
+         * ms.
+         */
         public Builder requestTimeoutMs(long value) {
             requestTimeoutMs = Math.min(value, LONGEST_MS);
             return this;
         }
 
         /**
-         * Until another replica is asked because the asked one is silent; default a quarter of the timeout, at most
-         * 500.
+         * Sets the failover timeout: how long the client waits for an unresponsive replica before it tries another one.
+         * The default is a quarter of the request timeout, but at most 500 ms.
          */
         public Builder silentMs(long value) {
             silentMs = value;
             return this;
         }
 
-        /** Requests under way at a time, default 1024; more wait in the client. */
+        /**
+         * Sets the maximum number of requests in flight. Further requests are queued in the client. The default is
+         * 1024.
+         */
         public Builder maxInFlight(int value) {
             maxInFlight = value;
             return this;
         }
 
-        /** Requests under way or waiting, default 65,536; one more fails as BUSY. */
+        /**
+         * Sets the maximum number of requests that are in flight or queued. Further requests fail with BUSY. The
+         * default is 65,536.
+         */
         public Builder maxWaiting(int value) {
             maxWaiting = value;
             return this;
         }
 
-        /** For one-shots: fail at once, not at the deadline, if every endpoint refuses the connection. */
+        /**
+         * Sets whether a request fails immediately, instead of at its deadline, if every endpoint refuses the
+         * connection. This is intended for short-lived commands.
+         */
         public Builder giveUpWhenAllRefuse(boolean value) {
             giveUpWhenAllRefuse = value;
             return this;
@@ -626,12 +694,12 @@ public final class KvClient implements AutoCloseable {
             return this;
         }
 
-        /** A client on real sockets. */
+        /** Creates a client that connects over TCP sockets. */
         public KvClient build() {
             return build(new SocketTransport(credentials.open()));
         }
 
-        /** A client on another transport, as a simulator has one. */
+        /** Creates a client that uses the given transport, such as a simulated network. */
         public KvClient build(Transport transport) {
             long silent = silentMs > 0 ? silentMs : Math.max(1, Math.min(500, requestTimeoutMs / 4));
             return new KvClient(

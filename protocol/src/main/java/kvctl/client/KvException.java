@@ -3,37 +3,43 @@ package kvctl.client;
 import java.util.Optional;
 
 /**
- * A request without a result. The message is one line for a human; {@link #outcome} says whether a write may have
- * happened (HAZARDS E10, E11).
+ * Signals that a request failed. The message is a single human-readable line, and {@link #outcome} indicates whether a
+ * write may nevertheless have been applied (HAZARDS E10, E11).
  */
 public final class KvException extends RuntimeException {
-    /** What kind of failure. */
+    /** The error code that classifies a failure. */
     public enum Code {
-        /** The request makes no sense or is over a limit. */
+        /** The request is invalid or exceeds a limit. */
         BAD_REQUEST(2, false),
-        /** No node could be reached that could answer. */
+        /** None of the nodes that could serve the request is reachable. */
         UNREACHABLE(4, true),
-        /** The nodes there belong to another cluster or speak another version. */
+        /** The contacted nodes belong to a different cluster or use an incompatible protocol version. */
         WRONG_CLUSTER(4, false),
-        /** The token of the client does not open what it asked for. */
+        /** The client's credentials were rejected or do not authorize the request. */
         FORBIDDEN(9, false),
         /** The client was closed. */
         CLOSED(4, false),
-        /** The replicas answer and know no leader. */
+        /** The replicas respond, but none of them knows of a leader for the request. */
         NO_LEADER(5, true),
-        /** A majority of the replicas does not answer. */
+        /** Too few replicas respond to form a majority. */
         NO_QUORUM(5, true),
-        /** No answer in time, from a request that changes nothing or was never sent. */
+        /** The request timed out without effect, because it is read-only or was never sent. */
         TIMED_OUT(5, true),
-        /** The configuration is another than expected, or is being changed already. */
+        /**
+         * The request conflicts with the cluster's state: for example, the configuration is not the expected one, or
+         * another change is in progress.
+         */
         CONFLICT(7, true),
-        /** Too many requests wait, here or there. */
+        /** Too many requests are pending, either in the client or on the node. */
         BUSY(5, true),
-        /** No replica that could be asked has an answer as fresh as it must be. */
+        /** No reachable replica has data that is fresh enough for the read. */
         TOO_OLD(5, true),
-        /** A write was sent and its answer did not come: it may or may not be applied, now or later. */
+        /**
+         * A write was sent, but no response arrived. It may have been applied, may be applied later, or may never be
+         * applied.
+         */
         UNKNOWN(6, true),
-        /** A bug. */
+        /** An internal error occurred, which indicates a bug in kvctl. */
         INTERNAL(1, false);
 
         private final int exitCode;
@@ -44,22 +50,22 @@ public final class KvException extends RuntimeException {
             this.retryable = retryable;
         }
 
-        /** Exit code of a command that ends with it. */
+        /** Returns the exit code of a CLI command that fails with this error. */
         public int exitCode() {
             return exitCode;
         }
 
-        /** Asking again later can help. */
+        /** Returns whether retrying the request later may succeed. */
         public boolean retryable() {
             return retryable;
         }
     }
 
-    /** What is known about the effect of the request. */
+    /** Indicates whether a failed request may have taken effect. */
     public enum Outcome {
-        /** It had no effect and will have none. */
+        /** The request did not take effect and never will. */
         NOT_APPLIED,
-        /** It may have taken effect, or may still do so. */
+        /** The request may have taken effect, or may still do so. */
         UNKNOWN
     }
 
@@ -80,7 +86,7 @@ public final class KvException extends RuntimeException {
         return new KvException(code, Outcome.NOT_APPLIED, message, null, null);
     }
 
-    /** The same with one more line to its hint. */
+    /** Returns a copy of this exception with {@code reason} appended to its hint as an additional line. */
     public KvException because(String reason) {
         KvException told =
                 new KvException(code, outcome, getMessage(), hint == null ? reason : hint + "\n" + reason, requestId);
@@ -96,12 +102,15 @@ public final class KvException extends RuntimeException {
         return outcome;
     }
 
-    /** What the user can do next, in a few words. */
+    /** Returns a short suggestion of what the user can do next, if there is one. */
     public Optional<String> hint() {
         return Optional.ofNullable(hint);
     }
 
-    /** With an unknown outcome: the id under which the write can be repeated and is applied at most once. */
+    /**
+     * Returns the request id of a write whose outcome is unknown. Retrying the write with this id applies it at most
+     * once.
+     */
     public Optional<RequestId> requestId() {
         return Optional.ofNullable(requestId);
     }

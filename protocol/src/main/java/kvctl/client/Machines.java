@@ -5,7 +5,10 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Vitals;
 
-/** Requests about a node's machine. They fail if the node is too old for them, or can't be reached within {@code limitMs}. */
+/**
+ * Host-level requests: fetching a node's host health metrics and recording a completed backup. A request fails if the
+ * node's release does not support it, or if the node cannot be reached within {@code timeoutMs}.
+ */
 public final class Machines {
     private Machines() {}
 
@@ -14,7 +17,7 @@ public final class Machines {
                 .thenApply(answer -> ((Response.VitalsReply) answer).vitals());
     }
 
-    /** Tells a node that a backup of its cluster is complete. */
+    /** Notifies a node that a backup of its cluster has completed. */
     public static CompletableFuture<Response> noteBackup(KvClient client, int nodeId, long limitMs) {
         return client.askNode("backup", nodeId, new Request.NoteBackup(), limitMs);
     }

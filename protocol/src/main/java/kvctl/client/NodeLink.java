@@ -4,52 +4,58 @@ import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** What the client knows of one node's address, and its connection there, if any. Only {@link ConnectionManager} changes it. */
+/**
+ * The client's connection state for one node address: the node's identity, its health, and its pending requests.
+ * Instances are owned by {@link ConnectionManager} and confined to the transport's event loop.
+ */
 final class NodeLink {
-    /** How far the connection is. */
+    /** The state of the connection to a node. */
     enum State {
-        /** There is none. */
+        /** There is no connection to the node. */
         IDLE,
-        /** Connecting, or waiting for the answer to the hello. */
+        /** The client is connecting, or waiting for the response to its handshake. */
         CONNECTING,
-        /** Requests can be sent. */
+        /** The handshake is complete, so requests can be sent. */
         OPEN
     }
 
     final String address;
 
-    /** A port of this machine that may lead there, and is tried first; null: none. */
+    /** A loopback address that may be forwarded to the node and is tried first, or null if there is none. */
     String near;
 
-    /** Which of the two is or was tried last. */
+    /** The address of the latest connection attempt: either {@link #forwardedAddress} or {@link #address}. */
     String dialled;
 
     int nodeId;
     String name;
 
-    /** Of the protocol, as the node said when the connection was opened. */
+    /** The protocol version that the node reported in the handshake. */
     int version;
 
     State state = State.IDLE;
     Transport.Link link;
 
-    /** Tells the events of this connection from those of an earlier one. */
+    /** A counter that distinguishes the events of the current connection from late events of earlier connections. */
     long generation;
 
     long nextCorrelationId = 1;
     final Map<Long, Call.Attempt> open = new LinkedHashMap<>();
 
-    /** Calls to be sent when the connection is open. */
+    /** The calls to send once the connection is open. */
     final ArrayDeque<Call> parked = new ArrayDeque<>();
 
     long connectStartedMs;
     long heardMs = Long.MIN_VALUE;
     long failedMs = Long.MIN_VALUE;
 
-    /** Not asked before this time if somebody else can be, because it was silent. */
+    /** The time until which the client prefers other nodes, because this node was unresponsive. */
     long suspectUntilMs = Long.MIN_VALUE;
 
-    /** Completes "n1 ..."; null: nothing wrong with it. */
+    /**
+     * The latest connection problem as a phrase that follows the node's name, such as "refused the connection"; null if
+     * there is none.
+     */
     String problem;
 
     Transport.Closed problemKind;
@@ -67,7 +73,7 @@ final class NodeLink {
         return nowMs < suspectUntilMs;
     }
 
-    /** Its name, and where it is if that is not the same. */
+    /** Returns the node's name for error messages, followed by its address unless the two are the same. */
     String nameAndAddress() {
         return name.equals(address) ? address : name + " at " + address;
     }

@@ -6,11 +6,17 @@ import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
-/** Requests that only a cluster of somebody's own program takes; see {@link kvctl.protocol.ShardMap#isOfPrograms}. */
+/**
+ * Requests that are supported only by clusters whose nodes run an external, user-supplied program; see
+ * {@link kvctl.protocol.ShardMap#isOfPrograms}.
+ */
 public final class Programs {
     private Programs() {}
 
-    /** Puts a value if the key holds the expected one; see {@link Request.CasValue}. */
+    /**
+     * Performs a compare-and-set by value: writes {@code value} if the key currently holds {@code expected}. See
+     * {@link Request.CasValue}.
+     */
     public static CompletableFuture<Result> cas(KvClient client, byte[] key, byte[] expected, byte[] value) {
         byte[] keyCopy = client.copy(key);
         byte[] expectedCopy = client.copy(expected);
@@ -20,7 +26,10 @@ public final class Programs {
         return client.ask(Op.CAS, builder, keyCopy, valueCopy);
     }
 
-    /** Hands a node's program a message with this body, which is a JSON object; completes with the body of its reply. */
+    /**
+     * Sends a message to a node's external program. The body must be a JSON object, and the future completes with the
+     * body of the program's reply.
+     */
     public static CompletableFuture<String> send(KvClient client, int nodeId, String body) {
         return client.askNode("send", nodeId, new Request.Send(body.getBytes(StandardCharsets.UTF_8)), Long.MAX_VALUE)
                 .thenApply(answer -> new String(((Response.Value) answer).value(), StandardCharsets.UTF_8));

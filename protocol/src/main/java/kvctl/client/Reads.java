@@ -5,18 +5,25 @@ import kvctl.protocol.DurationText;
 import kvctl.protocol.Freshness;
 
 /**
- * How a client reads ({@link KvClient#with(Reads)}): what an answer promises, and which node gives it. Immutable.
+ * Read consistency options for {@link KvClient#with(Reads)}: the guarantee that a read gives, and which node serves it.
+ * Instances are immutable.
  *
- * @param level what every answer promises
- * @param maxAgeMs only of stale reads: every write that was acknowledged so long before is in the answer, or there is none;
- *     0: as old as it may be
- * @param from id of the node that alone answers; {@link #BEST} or {@link #EACH}
+ * @param level the consistency level of every read
+ * @param maxAgeMs the staleness bound, for stale reads only: a read either reflects every write acknowledged at least
+ *     this long ago, or fails; 0 means unbounded
+ * @param from the id of the only node that may serve reads, or {@link #BEST} or {@link #EACH}
  */
 public record Reads(Freshness.Level level, long maxAgeMs, int from) {
-    /** Of {@link #from}: the leader, or for stale reads the replicas in turn. */
+    /**
+     * The default routing, as a value of {@link #from}: reads go to the leader, except that stale reads go to the
+     * replicas in round-robin order.
+     */
     public static final int BEST = 0;
 
-    /** Of {@link #from}: the replicas in turn; a linearizable answer of a follower costs it a question to its leader. */
+    /**
+     * Round-robin routing across all replicas, as a value of {@link #from}. A follower needs a round trip to its leader
+     * to serve a linearizable read.
+     */
     public static final int EACH = -1;
 
     private static final String STALE_FOR = "stale:";
@@ -24,26 +31,31 @@ public record Reads(Freshness.Level level, long maxAgeMs, int from) {
 
     public static final Reads LINEARIZABLE = new Reads(Freshness.Level.LINEARIZABLE, 0, BEST);
 
-    /** Linearizable as long as the clocks of no two nodes differ by more than 10 % in their rates. */
+    /** Leader lease reads, which are linearizable as long as the clock rates of any two nodes differ by at most 10%. */
     public static final Reads LEASE = new Reads(Freshness.Level.LEASE, 0, BEST);
 
-    /** What any replica has applied, but never older than what the same client has seen. */
+    /**
+     * Stale reads, which return the state that any one replica has applied, but never data older than this client has
+     * already seen.
+     */
     public static final Reads STALE = new Reads(Freshness.Level.STALE, 0, BEST);
 
-    /** Stale reads with a bound. */
+    /** Returns options for stale reads whose data is at most {@code maxAgeMs} out of date. */
     public static Reads stale(long maxAgeMs) {
         return new Reads(Freshness.Level.STALE, maxAgeMs, BEST);
     }
 
     /**
-     * Reads {@code linearizable}, {@code lease}, {@code stale} or, with the greatest age, {@code stale:500ms}; an age is
-     * written as {@link DurationText} says, without unit in seconds, and a day at most. Null if it is something else.
+     * Parses {@code linearizable}, {@code lease}, {@code stale}, or {@code stale} with a maximum age, as in
+     * {@code stale:500ms}. The age uses the {@link DurationText} format, is in seconds if it has no unit, and may be at
+     * most one day. Returns null if the text is invalid.
      */
     public static Reads of(String word) {
         String lower = word.toLowerCase(Locale.ROOT);
         if (lower.startsWith(STALE_FOR)) {
             long maxAgeMs = DurationText.parseSecondsMs(lower.substring(STALE_FOR.length()));
-            return maxAgeMs < 1 || maxAgeMs > AGE_MAX_MS ? null : stale(maxAgeMs); // 0 would mean any age.
+            // An age of 0 would mean unbounded staleness.
+            return maxAgeMs < 1 || maxAgeMs > AGE_MAX_MS ? null : stale(maxAgeMs);
         }
         return switch (lower) {
             case "linearizable" -> LINEARIZABLE;
@@ -53,12 +65,15 @@ public record Reads(Freshness.Level level, long maxAgeMs, int from) {
         };
     }
 
-    /** The same, answered by the node with this id alone, by {@link #BEST} or by {@link #EACH}. */
+    /**
+     * Returns a copy of these options that reads only from the node with this id, or that uses {@link #BEST} or
+     * {@link #EACH} routing.
+     */
     public Reads from(int nodeId) {
         return new Reads(level, maxAgeMs, nodeId);
     }
 
-    /** Whoever is asked answers, also if it does not lead. */
+    /** Returns whether the node that receives the read serves it, even if that node is not the leader. */
     boolean here() {
         return from != BEST || level == Freshness.Level.STALE;
     }

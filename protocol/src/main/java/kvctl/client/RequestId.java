@@ -3,8 +3,9 @@ package kvctl.client;
 import kvctl.protocol.Request;
 
 /**
- * Names one write, so that another process can repeat it without applying it twice (HAZARDS E1). As text: three
- * hexadecimal numbers, as in {@code 19a2b3c4d5e-7c1e9a0b12345678-1}. It is valid for the same key only.
+ * The idempotency key of one write, which lets even another process retry the write without applying it twice (HAZARDS
+ * E1). Its text form is three hexadecimal numbers, as in {@code 19a2b3c4d5e-7c1e9a0b12345678-1}. An id is valid only
+ * for the key of the original write.
  */
 public record RequestId(long sessionMs, long sessionRandom, long seq) {
     static RequestId of(Request.Tag tag) {
@@ -12,20 +13,21 @@ public record RequestId(long sessionMs, long sessionRandom, long seq) {
     }
 
     /**
-     * An id for a write that its user named, which may be the first try or a repeat.
+     * Creates the id of a write from a user-chosen idempotency key. The write may be either the first attempt or a
+     * retry.
      *
-     * @param name a hash of the name and the key
-     * @param what a hash of what is written: anything else under the same name is refused
-     * @param epochMs now
+     * @param nameHash a hash of the idempotency key and the key being written
+     * @param contentHash a hash of the written content; a different write with the same idempotency key is rejected
+     * @param epochMs the current time in milliseconds since the Unix epoch
      */
     public static RequestId named(long name, long what, long epochMs) {
         return of(Request.Tag.named(name, what, epochMs));
     }
 
     /**
-     * Reads what {@link #toString} wrote.
+     * Parses a request id in the format of {@link #toString}.
      *
-     * @throws KvException with BAD_REQUEST if it is something else
+     * @throws KvException with BAD_REQUEST if the text is not a valid request id
      */
     public static RequestId parse(String text) {
         String[] parts = text.split("-", -1);
@@ -40,14 +42,17 @@ public record RequestId(long sessionMs, long sessionRandom, long seq) {
                 }
             }
         } catch (NumberFormatException notANumber) {
-            // Said below.
+            // Fall through to the exception below.
         }
         throw KvException.definite(
                 KvException.Code.BAD_REQUEST,
                 "Request id '" + text + "' was not printed by kvctl; it looks like 19a2b3c4d5e-7c1e9a0b12345678-1.");
     }
 
-    /** The client that repeats it can't know which earlier answers arrived. */
+    /**
+     * Converts this id to a protocol tag. The tag acknowledges no earlier writes, because the retrying client cannot
+     * know which of their responses arrived.
+     */
     Request.Tag tag() {
         return new Request.Tag(sessionMs, sessionRandom, seq, 1);
     }

@@ -5,15 +5,16 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
 /**
- * What a node answered, and who it was.
+ * The result of a request: the response, and details of the node that served it.
  *
- * @param response never a refusal, and without what is said of it in {@code relaxed}
- * @param relaxed level, term and age of an answer that promises less than to be linearizable; null if it is
- * @param shardId shard of the key, -1 if the request has none
- * @param nodeId node that answered
- * @param node its name
- * @param attempts how often the request was sent
- * @param tag names the write; null if it is none
+ * @param response the node's response, which is never a rejection and excludes the consistency metadata in
+ *     {@code relaxed}
+ * @param relaxed the consistency level, term and age of a read that is weaker than linearizable; otherwise null
+ * @param shardId the shard of the key, or -1 if the request has none
+ * @param nodeId the id of the node that responded
+ * @param node the name of the node that responded
+ * @param attempts the number of times that the request was sent
+ * @param tag the request id of a write, or null if the request is not a write
  */
 public record Result(
         Response response,
@@ -23,11 +24,11 @@ public record Result(
         String node,
         int attempts,
         Request.Tag tag) {
-    /** Of {@link #groupId}: the answer stands on no group. */
+    /** The value of {@link #groupId} for a response that does not come from a particular Raft group. */
     public static final int NO_GROUP = -1;
 
     static Result of(Response response, Call call, NodeLink node) {
-        // The usual answers first: a one-shot pays for each class that it touches.
+        // Check the common response types first, because each class that is loaded slows a short-lived CLI command.
         boolean usual = call.write || response instanceof Response.Value;
         Response.Relaxed relaxed = !usual && response instanceof Response.Relaxed weaker ? weaker : null;
         return new Result(
@@ -40,14 +41,15 @@ public record Result(
                 call.tag);
     }
 
-    /** The value, or null if there is no such key. */
+    /** Returns the value that was read, or null if the key does not exist. */
     public byte[] value() {
         return response instanceof Response.Value value ? value.value() : null;
     }
 
     /**
-     * There is such a key (of a get); the write took effect (of a write: a cas, delete or transaction may not), or will unless it gets
-     * lost ({@link #mayBeLost}).
+     * Returns whether the operation succeeded. For a get, this means that the key exists. For a write, it means that
+     * the write took effect, or will unless it is lost ({@link #mayBeLost}). A compare-and-set, delete or transaction
+     * may complete without taking effect.
      */
     public boolean done() {
         return response instanceof Response.Value
@@ -56,12 +58,18 @@ public record Result(
                 || mayBeLost();
     }
 
-    /** The write is on the leader's own disk only, and has no version yet. */
+    /**
+     * Returns whether the write is so far only on the leader's disk. Such a write has no version yet, and can be lost
+     * if the leader changes.
+     */
     public boolean mayBeLost() {
         return response instanceof Response.Accepted;
     }
 
-    /** Version of the key as the answer tells it; 0: there is no such key, or it is not known yet. */
+    /**
+     * Returns the key's version as reported in the response, or 0 if the key does not exist or its version is not known
+     * yet.
+     */
     public long version() {
         if (response instanceof Response.Value value) {
             return value.version();
@@ -78,17 +86,23 @@ public record Result(
         return response instanceof Response.Unmet unmet ? unmet.version() : 0;
     }
 
-    /** The ms until the key of a get ends; 0: it has no end, or there is no such key. */
+    /**
+     * Returns the remaining TTL of the key that was read, in milliseconds, or 0 if the key has no TTL or does not
+     * exist.
+     */
     public long ttlMs() {
         return response instanceof Response.Value value ? value.ttlMs() : 0;
     }
 
-    /** The number that an increment made; of a transaction, its last one. */
+    /** Returns the new value after an increment. For a transaction, this is the result of its last increment. */
     public long sum() {
         return response instanceof Response.Committed committed ? committed.sum() : 0;
     }
 
-    /** Size of the key's value as the answer tells it; 0: there is no such key, or the answer does not tell. */
+    /**
+     * Returns the size of the key's value in bytes, or 0 if the key does not exist or the response does not report the
+     * size.
+     */
     public int valueBytes() {
         if (response instanceof Response.Written written) {
             return written.valueBytes();
@@ -100,18 +114,18 @@ public record Result(
         return relaxed != null && relaxed.level() == Freshness.Level.STALE;
     }
 
-    /** Version of a shard that has what the answer tells; 0: it tells none. */
+    /** Returns a shard version that includes the state in this response, or 0 if the response reports no version. */
     long shardVersion() {
         long told = relaxed == null ? response.shardVersion() : relaxed.shardVersion();
         return told == 0 ? version() : told;
     }
 
-    /** Group that answered, {@link #NO_GROUP} if the answer stands on none that it names. */
+    /** Returns the id of the Raft group that served the request, or {@link #NO_GROUP} if the response names none. */
     public int groupId() {
         return response.groupId();
     }
 
-    /** Log index that the answer stands on, 0 if none. */
+    /** Returns the Raft log index that the response is based on, or 0 if there is none. */
     public long index() {
         return response.index();
     }

@@ -7,8 +7,9 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 
 /**
- * Decides where a call goes: which shard, which group, which of its nodes. While a shard moves it is served by one of
- * two groups, and the map can't tell by which: the calls that were refused by one try the other in turn (HAZARDS G13).
+ * Routes a call to a shard, a Raft group and one of that group's nodes. During a migration, either the source or the
+ * target group serves the shard, and the shard map does not say which. A call that one of them rejects therefore
+ * alternates between the two (HAZARDS G13).
  */
 final class Routes {
     private final ConnectionManager nodes;
@@ -18,9 +19,9 @@ final class Routes {
     }
 
     /**
-     * Finds shard and group in the map, {@link Call#NOBODY} if nobody owns the shard.
+     * Sets a call's shard and group from the shard map. The group is {@link Call#NO_OWNER} if no group owns the shard.
      *
-     * @return null, or what the map has not and will not have
+     * @return null on success, or an error message if the call names a node, shard or group that does not exist
      */
     String locate(Call call) {
         ShardMap map = nodes.map();
@@ -65,7 +66,10 @@ final class Routes {
         return groupId == ShardMap.NO_GROUP || nodes.group(groupId) == null ? Call.NOBODY : groupId;
     }
 
-    /** Sends the call to the other of the two groups next, if its shard is moving. False: there is no other. */
+    /**
+     * Switches a call between the source and target groups of its shard's migration. Returns false if the shard is not
+     * migrating.
+     */
     boolean alternate(Call call) {
         if (call.shardId < 0 || existing(nodes.map().movingTo()[call.shardId]) == Call.NOBODY) {
             return false;
@@ -75,8 +79,10 @@ final class Routes {
     }
 
     /**
-     * The leader if known and in good health, else the next replica; null: all have it, or refused just now. Of a read that
-     * any replica may answer the next one, and the leader only when all were too old.
+     * Chooses the node for a call's next attempt: the leader if it is known and healthy, otherwise the next replica in
+     * round-robin order. A read that any replica may serve goes to the next replica, and to the leader only after all
+     * replicas were too stale. Returns null if every candidate has a pending attempt for this call or has failed
+     * recently.
      */
     NodeLink choose(Call call, long nowMs) {
         if (call.fixedNode != 0) {
@@ -110,13 +116,16 @@ final class Routes {
         return second;
     }
 
-    /** As many replicas as there are have said so. */
+    /** Returns whether a read has been rejected as too stale as many times as its group has replicas. */
     boolean allTooOld(Call call) {
         ShardMap.Group group = nodes.group(call.groupId);
         return group == null || call.tooOld >= group.nodeIds().size();
     }
 
-    /** A node that alone may answer, and says this, may be able to a little later. */
+    /**
+     * Returns whether a rejection is temporary, so that a read pinned to the rejecting node should be retried there
+     * after a delay.
+     */
     static boolean passes(Response.Code refusal) {
         return refusal == Response.Code.TOO_OLD || refusal == Response.Code.NOT_LEADER || refusal == Response.Code.BUSY;
     }

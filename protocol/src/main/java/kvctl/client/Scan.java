@@ -13,18 +13,21 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 
 /**
- * Rows of all shards, merged in unsigned key order and fetched as they are needed: no more than one page per shard
- * is in
- * memory. Made by {@link KvClient#scan}. One call of {@link #next} at a time, from one thread at a time.
+ * A cursor over the rows of all shards, merged in unsigned key order and fetched on demand. At most one page per shard
+ * is held in memory. Instances are created by {@link KvClient#scan}. Only one call to {@link #next} may be pending at a
+ * time, and only one thread may use the scan at a time.
  *
- * <p>The scan advances only when the caller receives a result. No row is lost if a read fails, or if a wait on its future times out,
- * is cancelled or is interrupted: the next read continues at the same place.
+ * <p>The scan advances only when the caller receives a result. No row is lost if a read fails, or if a wait on its
+ * future times out, is cancelled or is interrupted: the next read continues at the same position.
  */
 public final class Scan {
-    /** Rows that the pages of all shards hold together, about. */
+    /** The approximate total number of rows to prefetch across all shards. */
     private static final int ROWS_AHEAD = 2048;
 
-    /** Beyond this, the buffered rows with the highest keys are evicted, and fetched again when the merge reaches them. */
+    /**
+     * The buffer limit. Above it, the rows with the highest keys are evicted, and fetched again when the merge reaches
+     * them.
+     */
     private static final int MAX_BUFFERED_BYTES = 16 << 20;
 
     private static final int PAGE_ROWS_MIN = 16;
@@ -45,7 +48,10 @@ public final class Scan {
     /** The result of a {@link #count} that the caller has not received yet; null if there is none. */
     private Long total;
 
-    /** The requests of the latest read. Those of an abandoned read may still be in flight, and the next read waits for them. */
+    /**
+     * Completes when the requests of the latest read have finished. An abandoned read may still have requests in
+     * flight, and the next read waits for them.
+     */
     private CompletableFuture<?> fetching = done();
 
     private CursorFuture<?> reader;
@@ -58,17 +64,20 @@ public final class Scan {
         this.left = limit;
     }
 
-    /** What is known of one shard. */
+    /** The scan position and the buffered rows of one shard. */
     private static final class Part {
         final int shardId;
         final ArrayDeque<Response.Row> rows = new ArrayDeque<>();
         byte[] from;
         boolean more = true;
 
-        /** The row with the key {@link #from} was evicted. */
+        /** Whether the row with the key {@link #from} was evicted from the buffer and must be fetched again. */
         boolean hasEvicted;
 
-        /** Its node is too old to count. */
+        /**
+         * Whether rows must be fetched and counted in the client, because the shard's node runs a release that cannot
+         * count them.
+         */
         boolean byRows;
 
         Part(int shardId, byte[] from) {
@@ -76,7 +85,7 @@ public final class Scan {
             this.from = from;
         }
 
-        /** Returns a part without rows that continues after the rows of this one. */
+        /** Returns a shard cursor with an empty buffer, positioned after the rows that this cursor has buffered. */
         Part remainder() {
             Part rest = new Part(shardId, from);
             rest.more = more;
@@ -84,7 +93,7 @@ public final class Scan {
         }
     }
 
-    /** The next rows, at least one; none: that was all, or the limit is reached. */
+    /** Returns the next batch of rows. The batch is empty only if the scan is exhausted or has reached its limit. */
     public CompletableFuture<List<Response.Row>> next() {
         return read(false, () -> (merged.isEmpty() ? mergeMore() : done()).thenApply(ignored -> merged));
     }
@@ -119,8 +128,8 @@ public final class Scan {
     }
 
     /**
-     * How many rows are left. The nodes count them, and as in a scan there is no one moment for all: each node counts in
-     * pieces, which are as fresh as pages. There are no rows after this.
+     * Counts the remaining rows on the nodes, and leaves the scan exhausted. Like the scan itself, the count is not a
+     * snapshot: each node counts in chunks, which have the same consistency as pages.
      */
     public CompletableFuture<Long> count() {
         return read(true, () -> total == null ? countRemaining() : CompletableFuture.completedFuture(total));
@@ -144,7 +153,7 @@ public final class Scan {
         });
     }
 
-    /** Piece by piece, until there are no more or the limit is reached. */
+    /** Counts a shard's rows chunk by chunk, until the shard is exhausted or the scan's limit is reached. */
     private CompletableFuture<Void> count(Part part, AtomicLong counted) {
         if (!part.more || counted.get() >= left) {
             return done();
@@ -183,7 +192,7 @@ public final class Scan {
         });
     }
 
-    /** All rows that are left, in memory. */
+    /** Fetches all remaining rows into memory and returns them as one list. */
     public CompletableFuture<List<Response.Row>> rest() {
         return read(false, this::mergeAll);
     }
@@ -229,7 +238,10 @@ public final class Scan {
                 .thenAccept(page -> buffer(part, page));
     }
 
-    /** Synchronized because pages arrive on the client's thread, or on the caller's if they are already complete. */
+    /**
+     * Buffers a page, and evicts the highest keys if the buffer is then over its limit. Synchronized because pages
+     * arrive on the client's thread, or on the caller's if their future is already complete.
+     */
     private synchronized void buffer(Part part, Result page) {
         put(part, page);
         part.hasEvicted = false;
@@ -252,7 +264,7 @@ public final class Scan {
         return row.key().length + row.value().length;
     }
 
-    /** Returns the part with the lowest evicted key, or null if no row is evicted. */
+    /** Returns the shard cursor with the lowest evicted key, or null if no row is evicted. */
     private Part firstEvicted() {
         return parts.stream()
                 .filter(part -> part.hasEvicted)
@@ -264,7 +276,7 @@ public final class Scan {
         return !part.rows.isEmpty() && Arrays.compareUnsigned(part.rows.peek().key(), evicted.from) < 0;
     }
 
-    /** Of the pages so far that promise less than to be linearizable, the oldest; null if all do. */
+    /** Returns the stalest of the non-linearizable pages fetched so far, or null if all pages were linearizable. */
     public Result oldest() {
         return oldest;
     }
@@ -295,7 +307,10 @@ public final class Scan {
         return page.heardMs() < 0 ? Long.MAX_VALUE : page.heardMs();
     }
 
-    /** Rows up to where a shard runs out that may have more. */
+    /**
+     * Removes buffered rows in key order and returns them, stopping as soon as a shard that may have more rows has none
+     * buffered.
+     */
     private List<Response.Row> take() {
         PriorityQueue<Part> heads = new PriorityQueue<>((a, b) ->
                 Arrays.compareUnsigned(a.rows.peek().key(), b.rows.peek().key()));
