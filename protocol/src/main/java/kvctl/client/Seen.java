@@ -3,10 +3,11 @@ package kvctl.client;
 import kvctl.protocol.Response;
 
 /**
- * How far a client has seen a shard, by its own reads and writes; a stale answer must not be behind it (HAZARDS C10).
+ * A session watermark: the newest state of a shard that a client has observed through its own reads and writes. A stale
+ * read must not return older data, which gives monotonic reads and read-your-writes consistency (HAZARDS C10).
  *
- * @param version of the shard that has all of it; it moves with the shard
- * @param accepted the client's last write that the leader alone had acknowledged; null: none
+ * @param version the shard version that includes everything observed; it remains valid when the shard migrates
+ * @param accepted the client's latest write that was acknowledged by the leader alone, or null if there is none
  */
 public record Seen(long version, Response.Accepted accepted) {
     static final Seen NOTHING = new Seen(0, null);
@@ -22,7 +23,10 @@ public record Seen(long version, Response.Accepted accepted) {
                 || isBehind(stale.groupId(), stale.relaxed().term(), stale.index());
     }
 
-    /** An entry of a later term stands behind the accepted one, or that one is lost. */
+    /**
+     * Returns whether a log position precedes the client's latest leader-acknowledged write. A position in a later term
+     * never does: either it follows that write, or the write was lost.
+     */
     private boolean isBehind(int groupId, long term, long index) {
         return accepted != null && accepted.groupId() == groupId && accepted.term() >= term && accepted.index() > index;
     }

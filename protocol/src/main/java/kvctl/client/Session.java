@@ -6,8 +6,9 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
 
 /**
- * One session of one shard: numbers its writes and knows which are answered (HAZARDS E3). At most
- * {@link Limits#SESSION_WINDOW} numbers from the lowest unanswered one are in use; more wait.
+ * A client session for deduplicating writes to one shard. It assigns sequence numbers and tracks which writes have
+ * completed (HAZARDS E3). At most {@link Limits#SESSION_WINDOW} numbers are in use, counted from the lowest incomplete
+ * one, and further writes wait.
  */
 final class Session {
     private static final long DAY_MS = 86_400_000;
@@ -15,7 +16,7 @@ final class Session {
     final long sessionMs;
     final long sessionRandom;
 
-    /** Writes that wait for room in the window. */
+    /** The writes that are waiting for a free sequence number in the session's window. */
     final ArrayDeque<Call> waiting = new ArrayDeque<>();
 
     private final boolean[] answered = new boolean[Limits.SESSION_WINDOW];
@@ -37,7 +38,7 @@ final class Session {
         return new Request.Tag(sessionMs, sessionRandom, nextSeq++, answeredBelow);
     }
 
-    /** The write has its answer, or was never sent, and will not be repeated. */
+    /** Marks a write as completed: it has received its response or was never sent, and it will not be retried. */
     void answered(long seq) {
         answered[(int) (seq % Limits.SESSION_WINDOW)] = true;
         while (answeredBelow < nextSeq && answered[(int) (answeredBelow % Limits.SESSION_WINDOW)]) {
@@ -46,10 +47,12 @@ final class Session {
     }
 
     /**
-     * The session that takes the place of this one, which the nodes have forgotten. Its time may have to be ahead of this
-     * clock, because those of other sessions are. Then it is well among them: the lowest is the next to be forgotten.
+     * Creates the replacement for this session after the nodes have evicted it. The new timestamp may have to be ahead
+     * of the local clock, because those of other sessions are. In that case it is placed well above the eviction
+     * threshold, since the session with the lowest timestamp is evicted next.
      *
-     * @param rememberedFromMs 0: an older node does not tell, so that time is looked for in growing steps
+     * @param rememberedFromMs the node's eviction threshold, or 0 if an older release did not report it, in which case
+     *     the timestamp is advanced in exponentially growing steps
      */
     Session next(long nowMs, long rememberedFromMs, int tries, RandomGenerator random) {
         long toldMs = Math.min(DAY_MS, rememberedFromMs - nowMs);
@@ -58,7 +61,10 @@ final class Session {
         return new Session(Math.max(nowMs, nextMs), random.nextLong());
     }
 
-    /** No new writes: it is gone on the nodes, or holds a write that somebody may still repeat by its request id. */
+    /**
+     * Stops new writes from using this session, either because the nodes have evicted it or because one of its writes
+     * may still be retried with its request id.
+     */
     void retire() {
         retired = true;
     }

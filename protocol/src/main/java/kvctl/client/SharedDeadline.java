@@ -3,13 +3,14 @@ package kvctl.client;
 import java.util.function.BooleanSupplier;
 
 /**
- * A piece of work that several requests are a part of: they share its time, and none is sent any more when nobody waits for it.
+ * A deadline and cancellation signal that several related requests share. None of them is sent after the deadline has
+ * passed or the caller has cancelled.
  *
- * @param untilMs on the transport's clock
- * @param gone may be asked by any thread
+ * @param deadlineMs the deadline on the transport's clock
+ * @param cancelled returns true once the caller no longer wants the results; may be called from any thread
  */
 record SharedDeadline(long untilMs, BooleanSupplier gone) {
-    /** The task of a request that stands alone. */
+    /** A deadline that never expires and is never cancelled, for independent requests. */
     static final SharedDeadline NONE = new SharedDeadline(Long.MAX_VALUE, () -> false);
 
     boolean isOver(long nowMs) {

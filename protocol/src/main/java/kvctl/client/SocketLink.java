@@ -20,12 +20,18 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Tls;
 
-/** One connection of {@link SocketTransport}; lives on its thread. */
+/**
+ * One non-blocking TCP connection of a {@link SocketTransport}, optionally with TLS. It is confined to the transport's
+ * I/O thread.
+ */
 final class SocketLink implements Transport.Link {
-    /** With so much waiting to be written, no more is taken (HAZARDS A1). */
+    /**
+     * The backpressure limit: new requests are rejected while more than this many bytes are waiting to be written
+     * (HAZARDS A1).
+     */
     private static final int OUT_MAX_BYTES = 32 << 20;
 
-    /** Arrays that grew beyond this are let go when empty. */
+    /** I/O buffers that have grown beyond this size are replaced with smaller ones once they have drained. */
     private static final int KEEP_BYTES = 1 << 20;
 
     private final SocketTransport transport;
@@ -33,7 +39,7 @@ final class SocketLink implements Transport.Link {
     private final Transport.Listener listener;
     private SocketChannel channel;
 
-    /** Null without TLS; else frames go through it, and it through the channel. */
+    /** The TLS layer on top of the socket channel, through which all frames pass; null if TLS is not used. */
     private TlsChannel sealed;
 
     private SelectionKey key;
@@ -67,7 +73,7 @@ final class SocketLink implements Transport.Link {
                 transport.execute(this::connected);
             }
         } catch (IOException | IllegalArgumentException e) {
-            // The listener must not be called from here.
+            // Report the failure later, because the listener must not be called from within connect().
             transport.execute(() -> failed(e));
         }
     }
@@ -104,11 +110,11 @@ final class SocketLink implements Transport.Link {
                 sealed.close();
             }
         } catch (IOException e) {
-            // It is gone either way.
+            // The connection is being discarded, so a failure to close it does not matter.
         }
     }
 
-    /** The selector has something for it. */
+    /** Handles the connect, read and write events that the selector has reported for this connection. */
     void ready() {
         if (closed) {
             return;
@@ -144,7 +150,7 @@ final class SocketLink implements Transport.Link {
         }
     }
 
-    /** Writes as much as the socket takes. */
+    /** Writes as much buffered output as the socket accepts without blocking. */
     void flush() {
         dirty = false;
         if (closed || !connected) {
@@ -174,7 +180,10 @@ final class SocketLink implements Transport.Link {
         }
     }
 
-    /** Until the node has answered the hello, the time for this is that of the handshake. */
+    /**
+     * Writes or reads through the TLS layer. Until the node has responded to the hello frame, the time spent here is
+     * recorded as handshake time.
+     */
     private int throughTls(ByteBuffer buffer, boolean writes) throws IOException {
         long sinceNs = welcome ? 0 : System.nanoTime();
         int count = writes ? sealed.write(buffer) : sealed.read(buffer);
@@ -184,7 +193,7 @@ final class SocketLink implements Transport.Link {
         return count;
     }
 
-    /** @param room also until the socket takes more */
+    /** Registers interest in read events and, if {@code wantsWrite} is true, in write events. */
     private void await(boolean room) {
         int wanted = room ? SelectionKey.OP_READ | SelectionKey.OP_WRITE : SelectionKey.OP_READ;
         if (key.interestOps() != wanted) {
@@ -192,7 +201,10 @@ final class SocketLink implements Transport.Link {
         }
     }
 
-    /** Drops what is written once it is the greater part, so that the array does not grow for ever. */
+    /**
+     * Discards the bytes already written once they make up more than half of the output buffer, so that it does not
+     * grow without bound.
+     */
     private void compactOut() {
         if (written > out.size() / 2) {
             BytesWriter rest = new BytesWriter(Math.max(8 << 10, out.size() - written));
@@ -207,7 +219,7 @@ final class SocketLink implements Transport.Link {
         buffer.clear();
         int count = sealed == null ? channel.read(buffer) : throughTls(buffer, false);
         if (sealed != null && written < out.size()) {
-            markDirty(); // The handshake may be over, for which it waited.
+            markDirty(); // Output may have been waiting for the TLS handshake, which may now be complete.
         }
         if (count < 0) {
             closed(Transport.Closed.LOST, "closed the connection");

@@ -23,10 +23,9 @@ import kvctl.protocol.Hello;
 import kvctl.protocol.Tls;
 
 /**
- * Connections on {@code java.nio}, all served by one thread, which is also the one on which the client lives. Per
- * turn of
- * its loop: run the tasks, write what waits (all requests of a connection together), wait, read. Every turn reads
- * through one big buffer, and parses as many frames as came.
+ * A {@link Transport} based on {@code java.nio}. A single event-loop thread serves all connections and also runs the
+ * client's logic. Each iteration runs the queued tasks, writes each connection's pending requests as one batch, waits
+ * for I/O, and reads. All reads go through one large shared buffer, and every complete frame received is parsed.
  */
 final class SocketTransport implements Transport {
     static final int BUFFER_BYTES = 256 << 10;
@@ -46,12 +45,19 @@ final class SocketTransport implements Transport {
     private boolean stopping;
     private volatile boolean stopped;
 
-    /** @param tls null: connections are not encrypted */
+    /**
+     * Creates a socket transport.
+     *
+     * @param tls the TLS context, or null for unencrypted connections
+     */
     SocketTransport(Tls tls) {
         this.tls = tls;
     }
 
-    /** Real chance, since it names sessions; from the device if there is one, because SecureRandom starts slowly. */
+    /**
+     * Returns an unpredictable seed, which is needed because session ids are derived from it. Prefers
+     * {@code /dev/urandom}, because {@code SecureRandom} is slow to initialize.
+     */
     private static long seed() {
         try (InputStream device = new FileInputStream("/dev/urandom")) {
             return ByteBuffer.wrap(device.readNBytes(Long.BYTES)).getLong();
@@ -60,15 +66,18 @@ final class SocketTransport implements Transport {
         }
     }
 
-    /** Without the time of this client's own part in handshakes. */
+    /**
+     * Returns monotonic time in milliseconds, excluding the time that this client has spent computing TLS handshakes.
+     */
     @Override
     public long nowMs() {
         return (System.nanoTime() - handshakeNs.get()) / 1_000_000;
     }
 
     /**
-     * The thread has worked on a handshake since then, and did not look at the clock. A process needs most of a second for its first
-     * one, and far more on a busy machine. No node is to blame for that, so it counts towards no time limit.
+     * Excludes the time since {@code startNs}, which the I/O thread spent on a TLS handshake, from the transport's
+     * clock. The first handshake in a process takes most of a second, and far longer on a busy machine. That delay is
+     * not the node's fault, so it must not count towards any timeout.
      */
     void shookHandsSince(long sinceNs) {
         handshakeNs.addAndGet(System.nanoTime() - sinceNs);
@@ -103,8 +112,8 @@ final class SocketTransport implements Transport {
             return false;
         }
         tasks.add(task);
-        // The loop looks for tasks once more after it has set "stopped": either it finds this one, or it is taken back
-        // here.
+        // The event loop drains the queue once more after setting "stopped", so either it runs this task or the task is
+        // removed here.
         if (stopped && tasks.remove(task)) {
             return false;
         }
@@ -142,12 +151,12 @@ final class SocketTransport implements Transport {
         return tls;
     }
 
-    /** For one read or write at a time. */
+    /** Returns the I/O buffer that all connections share. Its contents are valid for only one read or write. */
     ByteBuffer buffer() {
         return buffer;
     }
 
-    /** The link is flushed before the loop waits. */
+    /** Schedules a connection to be flushed before the event loop next blocks. */
     void flushLater(SocketLink link) {
         dirty.add(link);
     }
@@ -176,7 +185,7 @@ final class SocketTransport implements Transport {
         try {
             selector.close();
         } catch (IOException e) {
-            // Nothing is left to be saved.
+            // The transport is shutting down, so a failure to close the selector does not matter.
         }
     }
 
@@ -184,7 +193,7 @@ final class SocketTransport implements Transport {
         runTasks();
         flush();
         if (stopping) {
-            return; // A thread that sleeps in the selector keeps the process from ending.
+            return; // A thread that is blocked in the selector would keep the process from exiting.
         }
         long waitMs = Math.max(0, wakeAtMs - nowMs());
         asleep.set(true);
@@ -205,7 +214,7 @@ final class SocketTransport implements Transport {
     }
 
     private void runTasks() {
-        // As many as there are now; what they add in turn waits until the sockets have had their turn.
+        // Limit the number of tasks per iteration, so that tasks that submit more tasks cannot starve socket I/O.
         for (int i = 0; i < 10_000; i++) {
             Runnable task = tasks.poll();
             if (task == null) {

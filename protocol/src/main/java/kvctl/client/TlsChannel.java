@@ -10,8 +10,8 @@ import javax.net.ssl.SSLEngineResult.HandshakeStatus;
 import javax.net.ssl.SSLException;
 
 /**
- * What goes through a socket that does not block, in TLS. It shakes hands by itself whenever it is read or written; until
- * that is done it takes nothing. One thread.
+ * A TLS layer over a non-blocking socket channel. Every read or write advances the handshake, and writes accept no data
+ * until the handshake is complete. This class is not thread-safe.
  */
 final class TlsChannel implements ByteChannel {
     private static final int PACKETS = 4;
@@ -20,10 +20,10 @@ final class TlsChannel implements ByteChannel {
     private final SocketChannel socket;
     private final SSLEngine engine;
 
-    /** As it came, to be filled further. */
+    /** Encrypted bytes received from the socket and not yet decrypted. The buffer is kept ready for further filling. */
     private final ByteBuffer received;
 
-    /** To be written, in front of which nothing else may go. */
+    /** Encrypted bytes that have not been written to the socket yet. They must be sent before any other data. */
     private final ByteBuffer sealed;
 
     private boolean refused;
@@ -38,9 +38,10 @@ final class TlsChannel implements ByteChannel {
     }
 
     /**
-     * Reads what is there.
+     * Reads and decrypts the data that is available without blocking.
      *
-     * @param plain with room for {@value #PACKETS} packets, so that nothing that has come stays behind
+     * @param plain the destination, which must have space for {@value #BUFFERED_PACKETS} TLS packets so that no
+     *     received data is left unread
      */
     @Override
     public int read(ByteBuffer plain) throws IOException {
@@ -64,7 +65,7 @@ final class TlsChannel implements ByteChannel {
         return over ? -1 : 0;
     }
 
-    /** Takes as much as the socket takes now. */
+    /** Encrypts and writes as much data as the socket accepts without blocking. */
     @Override
     public int write(ByteBuffer plain) throws IOException {
         int before = plain.position();
@@ -76,7 +77,10 @@ final class TlsChannel implements ByteChannel {
         return plain.position() - before;
     }
 
-    /** Something waits until the socket takes more; otherwise what is not written waits for the other side. */
+    /**
+     * Returns whether encrypted output is waiting for the socket to become writable. If it is not, any unwritten data
+     * is waiting for the peer instead.
+     */
     boolean isBlocked() {
         return sealed.hasRemaining();
     }
@@ -97,7 +101,10 @@ final class TlsChannel implements ByteChannel {
         }
     }
 
-    /** False: there is no room, or the other side has said good-bye. */
+    /**
+     * Encrypts data into the output buffer. Returns false if that buffer is full or the peer has closed the TLS
+     * session.
+     */
     private boolean seal(ByteBuffer plain) throws SSLException {
         sealed.compact();
         try {
@@ -107,7 +114,7 @@ final class TlsChannel implements ByteChannel {
         }
     }
 
-    /** True if nothing is left to be written. */
+    /** Writes buffered encrypted data to the socket, and returns true if all of it has been written. */
     private boolean flush() throws IOException {
         try {
             if (sealed.hasRemaining()) {
@@ -119,7 +126,10 @@ final class TlsChannel implements ByteChannel {
         }
     }
 
-    /** Who refuses a certificate says why, and goes; that may still be there to be read. */
+    /**
+     * Returns the most informative exception for a failed write. A peer that rejects a certificate sends a TLS alert
+     * before it disconnects, and that alert may still be readable.
+     */
     private IOException lastWords(IOException broken) {
         if (refused) {
             return broken;
@@ -138,7 +148,7 @@ final class TlsChannel implements ByteChannel {
         return socket.isOpen();
     }
 
-    /** Says good-bye if that can go at once. */
+    /** Closes the socket, after sending a TLS close_notify alert if that is possible without blocking. */
     @Override
     public void close() throws IOException {
         try (socket) {

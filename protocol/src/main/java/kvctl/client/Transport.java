@@ -8,80 +8,110 @@ import kvctl.protocol.HelloReply;
 import kvctl.protocol.Response;
 
 /**
- * Everything outside of the client: connections, time, chance. Whatever calls back (tasks, the wake-up, the
- * listeners of
- * links) does so one at a time, never from inside a call to this port; so the client needs no locks and a simulator can
- * run it. Except for {@link #execute} and {@link #inLoop}, methods are called from inside such a callback only.
+ * The client's interface to the network, the clock and the random source. Callbacks (tasks, the timer and link
+ * listeners) run one at a time, and never from within a call to this interface. The client therefore needs no locks and
+ * can run in a simulator. Except for {@link #execute} and {@link #inLoop}, methods may be called only from within such
+ * a callback.
  */
 public interface Transport {
-    /** Monotonic time. */
+    /** Returns monotonic time in milliseconds. */
     long nowMs();
 
-    /** The time of day, ms since 1970; for the names of sessions only. */
+    /**
+     * Returns wall-clock time in milliseconds since the Unix epoch. It is used only to generate session and request
+     * ids.
+     */
     long epochMs();
 
     RandomGenerator random();
 
     /**
-     * Names who is woken and who is told when the transport can't go on. Called once, before anything else.
+     * Starts the transport and registers its timer and failure callbacks. Must be called once, before any other method.
      *
-     * @param broken runs at most once, as the last callback, if the transport or a callback threw
+     * @param onFailure runs at most once, as the last callback, if the transport or a callback throws
      */
     void start(Runnable wake, java.util.function.Consumer<Throwable> broken);
 
-    /** Runs the task later, in the order of the calls; from any thread. False: stopped, the task will not run. */
+    /**
+     * Queues a task to run on the event loop, in submission order. May be called from any thread. Returns false if the
+     * transport has stopped, in which case the task will not run.
+     */
     boolean execute(Runnable task);
 
-    /** True if the caller is inside a callback, where waiting for an answer would wait for ever. */
+    /**
+     * Returns whether the caller is running inside a transport callback, where blocking on a response would deadlock.
+     */
     boolean inLoop();
 
-    /** Runs the wake-up at that time or soon after; a later call replaces the time. */
+    /**
+     * Schedules the timer callback to run at or shortly after {@code atMs}, replacing any previously scheduled time.
+     */
     void wakeAt(long atMs);
 
     /**
-     * Connects and says hello; what comes of it the listener learns.
+     * Opens a connection and sends the hello frame. The outcome is reported to the listener.
      *
-     * @param address {@code host:port}
-     * @param hello asked for when the connection stands: who has the port is known by then
+     * @param address the node's {@code host:port}
+     * @param hello supplies the hello frame once the connection is established, when the owner of the remote port can
+     *     be determined
      */
     Link connect(String address, Supplier<Hello> hello, Listener listener);
 
-    /** No callbacks after the one that this is called from, except tasks that {@link #execute} accepted. */
+    /**
+     * Stops the transport. No callbacks run after the current one, except for tasks that {@link #execute} has already
+     * accepted.
+     */
     void stop();
 
-    /** One connection. */
+    /** A connection to one node. */
     interface Link {
-        /** Sends a request, in order. False: too much waits to be written, or it can't be encoded; nothing is sent. */
+        /**
+         * Sends a request, preserving the order of calls. Returns false and sends nothing if too much output is pending
+         * or the request cannot be encoded.
+         */
         boolean send(Frame.Ask ask);
 
-        /** Closes; the listener hears nothing more. */
+        /** Closes the connection. The listener receives no further events. */
         void close();
     }
 
-    /** What happens on a connection: opened at most once, then answers, closed at most once and last. */
+    /**
+     * Receives the events of one connection, in this order: {@code opened} at most once, any number of responses, and
+     * finally {@code closed} at most once.
+     */
     interface Listener {
         void opened(HelloReply.Accepted hello);
 
         void answered(long correlationId, Response response);
 
-        /** @param reason completes the sentence "n1 ...": "refused the connection" */
+        /**
+         * Called when the connection has closed or could not be established.
+         *
+         * @param reason a phrase that follows the node's name in error messages, such as "refused the connection"
+         */
         void closed(Closed kind, String reason);
     }
 
-    /** Why a connection is over. */
+    /** The reason why a connection was closed or could not be established. */
     enum Closed {
-        /** Nobody listens there. */
+        /** No process is listening at the address. */
         REFUSED,
-        /** The node does not want this client, and asking again will not help: another cluster, another version. */
+        /**
+         * The node is incompatible with this client, so retrying will not help: it belongs to another cluster or uses
+         * another protocol version.
+         */
         UNWANTED,
-        /** The node does not let this client in, or the client does not trust it: a token or certificate is wrong. */
+        /**
+         * Authentication failed because of a wrong token or certificate: the node rejected the client, or the client
+         * does not trust the node.
+         */
         FORBIDDEN,
-        /** It was there, or may be there, and is lost. */
+        /** The connection was lost, although the node may still be running. */
         LOST,
-        /** Somebody is there and says nothing: a process that stands still, or a link that swallows what is sent. */
+        /** The node is unresponsive, for example because its process is paused or the network is dropping packets. */
         SILENT;
 
-        /** Asking again will not help. */
+        /** Returns whether the failure is permanent, so that reconnecting will not help. */
         boolean isFinal() {
             return this == UNWANTED || this == FORBIDDEN;
         }

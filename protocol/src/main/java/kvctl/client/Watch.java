@@ -17,13 +17,18 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 
 /**
- * The events of a key, a prefix or channels, each once and in the order of their shard. A watch outlasts changes of leaders, moves
- * and outages. Nodes keep only their latest events, so a watch that falls too far behind fails with CONFLICT: it never skips one.
+ * A subscription to the events of a key, a prefix or pub/sub channels. Each event is delivered exactly once, in order
+ * within its shard. A watch survives leader changes, shard migrations and outages. Nodes retain only their latest
+ * events, so a watch that falls too far behind fails with CONFLICT instead of skipping events.
  *
- * <p>A shard is asked for more only when its events were taken, so a slow reader costs a bounded amount. Safe for any thread.
+ * <p>A shard is polled again only after its previous events have been consumed, so a slow reader uses a bounded amount
+ * of memory. This class is thread-safe.
  */
 public final class Watch implements AutoCloseable {
-    /** An answer is dropped, and asked for again, if it and those that wait to be taken are larger together. */
+    /**
+     * The limit on buffered events. A response that would take a non-empty buffer over this size is dropped and
+     * requested again later.
+     */
     private static final int HELD_BYTES = 256 << 10;
 
     private static final int NOBODY = -1;
@@ -38,19 +43,19 @@ public final class Watch implements AutoCloseable {
     private final CompletableFuture<Void> begun = new CompletableFuture<>();
     private final ArrayDeque<Answer> answers = new ArrayDeque<>();
 
-    /** The one shard that is watched, or the first of all. */
+    /** The id of the only watched shard, or 0 if all shards are watched. */
     private int firstShard;
 
-    /** For each watched shard the version up to which its events were taken. */
+    /** For each watched shard, the version up to which its events have been consumed. */
     private long[] versions = {};
 
-    /** The shards that have not answered yet. */
+    /** The shards that have not responded to their first poll yet. */
     private final BitSet silent = new BitSet();
 
-    /** The shards whose answers were dropped. */
+    /** The shards whose responses were dropped because the buffer was full, and that must be polled again. */
     private final ArrayDeque<Integer> postponed = new ArrayDeque<>();
 
-    /** The one of them that was asked again; its answer is kept, whatever its size. */
+    /** The postponed shard that is currently being polled again. Its response is buffered regardless of its size. */
     private int recalled = NOBODY;
 
     private UnaryOperator<KeyEvent> interner = UnaryOperator.identity();
@@ -68,10 +73,10 @@ public final class Watch implements AutoCloseable {
 
     private KvException lastFailure;
 
-    /** The events of one version, and the version at which their shard stood before them. */
+    /** The events that share one version, together with the version that their shard had before them. */
     private record Batch(int place, List<KeyEvent> events, long previousVersion) {}
 
-    /** The events of a shard that wait to be taken; after them it stands at this version. */
+    /** The buffered events of one poll response. Once they are consumed, the shard's position is {@code version}. */
     private record Answer(int place, ArrayDeque<KeyEvent> events, long version, long bytes) {}
 
     Watch(KvClient client, LongSupplier nowMs, long waitMs, KeyEvent.Scope scope, byte[] watched) {
@@ -134,7 +139,10 @@ public final class Watch implements AutoCloseable {
         interner = function;
     }
 
-    /** Completes when all shards have taken the watch: it tells of every write that is made afterwards. */
+    /**
+     * Returns a future that completes once the watch is established on all of its shards. Every write made after that
+     * is reported.
+     */
     public CompletableFuture<Void> begun() {
         // Each caller gets its own future, so that a timeout or cancellation does not affect the watch.
         CompletableFuture<Void> own = new CompletableFuture<>();
@@ -149,13 +157,14 @@ public final class Watch implements AutoCloseable {
     }
 
     /**
-     * The next events, which have one version: several if a transaction made them. Only one call may wait at a time.
+     * Returns the next batch of events. All events in a batch have the same version, and there are several if one
+     * transaction produced them. Only one call may be pending at a time.
      *
-     * <p>No event is lost if a wait on the returned future times out, is cancelled or is interrupted: the next call returns those
-     * events. Events that were passed to a callback count as received, so set a timeout on this future and not on one derived from
-     * it.
+     * <p>No event is lost if a wait on the returned future times out, is cancelled or is interrupted: the next call
+     * returns those events. Events that were passed to a callback count as received, so set a timeout on this future
+     * and not on one derived from it.
      *
-     * @return fails with a {@link KvException} once the watch has ended
+     * @return a future that fails with a {@link KvException} once the watch has failed or been closed
      */
     public synchronized CompletableFuture<List<KeyEvent>> nextAsync() {
         if (reader != null && reader.retire()) {
@@ -167,7 +176,7 @@ public final class Watch implements AutoCloseable {
         return next;
     }
 
-    /** Waits for {@link #nextAsync}. */
+    /** Blocks until the next batch of events is available, and returns it; see {@link #nextAsync}. */
     public List<KeyEvent> next() {
         CompletableFuture<List<KeyEvent>> next = nextAsync();
         try {
@@ -179,8 +188,9 @@ public final class Watch implements AutoCloseable {
     }
 
     /**
-     * The position behind the events that were taken, from which another watch of the same keys can go on: a version for each
-     * watched shard, joined by dots. Null until the watch has {@linkplain #begun begun}.
+     * Returns the resume position after the events received so far, from which a new watch on the same keys can
+     * continue. It consists of one version per watched shard, joined by dots. Returns null until the watch is
+     * {@linkplain #begun established}.
      */
     public synchronized String position() {
         if (!begun.isDone() || begun.isCompletedExceptionally()) {
@@ -241,7 +251,10 @@ public final class Watch implements AutoCloseable {
         deliver();
     }
 
-    /** Asks one postponed shard again when there is room: of several large answers all but one would be dropped again. */
+    /**
+     * Polls one postponed shard again if the buffer has space. Only one is polled at a time, because all but one of
+     * several large responses would be dropped again.
+     */
     private void recall() {
         if (recalled == NOBODY && heldBytes <= HELD_BYTES && !postponed.isEmpty()) {
             recalled = postponed.remove();
@@ -249,7 +262,7 @@ public final class Watch implements AutoCloseable {
         }
     }
 
-    /** @return whether this shard was the recalled one */
+    /** Clears {@link #resumedShard} if it is the given shard, and returns whether it was. */
     private boolean endRecall(int place) {
         boolean was = recalled == place;
         recalled = was ? NOBODY : recalled;
@@ -262,13 +275,16 @@ public final class Watch implements AutoCloseable {
                 .sum();
     }
 
-    /** An outage is outlasted once the watch has begun. What fails at once would fail again at once. */
+    /**
+     * Handles a failed poll. Once the watch is established, it keeps retrying through outages. A poll that failed
+     * immediately terminates the watch, because a retry would also fail immediately.
+     */
     private synchronized void failed(int place, KvException failure, long afterMs) {
         boolean passes = failure.code().retryable() && failure.code() != KvException.Code.CONFLICT;
         if (passes && afterMs >= waitMs && silent.isEmpty()) {
             unavailable.set(place);
             lastFailure = failure;
-            endRecall(place); // The other shards don't wait for the end of this one's outage.
+            endRecall(place); // Other postponed shards must not wait for this shard to recover.
             recall();
             ask(place);
         } else {
@@ -284,7 +300,7 @@ public final class Watch implements AutoCloseable {
             takeBatch(answers.peek());
         }
         if (reader == null || reader.isDone()) {
-            return; // Taking a batch sends a request, whose immediate failure calls this method again.
+            return; // takeBatch() sends a request, and its immediate failure re-enters this method.
         }
         if (batch != null) {
             reader.offer(batch.events());
@@ -323,7 +339,7 @@ public final class Watch implements AutoCloseable {
         deliver();
     }
 
-    /** Ends the watch; whoever waits for events fails with CLOSED. */
+    /** Closes the watch. A pending read fails with CLOSED. */
     @Override
     public synchronized void close() {
         answers.clear();

@@ -7,17 +7,17 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Way;
 
-/** Requests whose way through the nodes can be told afterwards. */
+/** Request tracing: sends requests that nodes record a trace of, and fetches those traces afterwards. */
 public final class Ways {
     private Ways() {}
 
     /**
-     * Sends one. A node that is too old for it ends the connection, and leaves open what became of a write: ask it with
-     * {@link #of} before.
+     * Sends a traced request. A node whose release does not support tracing closes the connection, which leaves the
+     * outcome of a write unknown, so check for support with {@link #of} first.
      *
-     * @param wayId names it for {@link #of}: random, and not 0
-     * @param verb get, put or append
-     * @param value null for a get
+     * @param traceId a random, non-zero id with which {@link #of} fetches the trace
+     * @param verb the operation: get, put or append
+     * @param value the value to write, or null for a get
      */
     public static CompletableFuture<Result> send(KvClient client, long wayId, String verb, byte[] key, byte[] value) {
         Op op = Op.valueOf(verb.toUpperCase(Locale.ROOT));
@@ -31,7 +31,10 @@ public final class Ways {
         return client.ask(op, builder, keyCopy, valueCopy);
     }
 
-    /** What a node knows of the way; fails if it is too old to tell, or can't be reached within {@code limitMs}. */
+    /**
+     * Fetches a node's part of a request trace. Fails if the node's release does not support tracing, or if the node
+     * cannot be reached within {@code timeoutMs}.
+     */
     public static CompletableFuture<Way> of(KvClient client, int nodeId, long wayId, long limitMs) {
         return client.askNode("way", nodeId, new Request.GetWay(wayId), limitMs)
                 .thenApply(answer -> ((Response.WayReply) answer).way());

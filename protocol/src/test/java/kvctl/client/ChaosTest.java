@@ -12,7 +12,10 @@ import kvctl.protocol.Response;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Random trouble from a seed: every call ends once, and what the client says of a write is true for ever after. */
+/**
+ * Runs the client under seeded random faults. Checks that every call completes exactly once, and that the outcome
+ * reported for a write remains true after the faults are removed.
+ */
 class ChaosTest {
     @ParameterizedTest
     @ValueSource(ints = {0, 100, 200, 300, 400, 500, 600, 700, 800, 900})
@@ -28,7 +31,7 @@ class ChaosTest {
         assertThat(seen).doesNotContain(0);
     }
 
-    /** One run; the outcome of each append: + done, - not applied, ? unknown. */
+    /** Runs one seed and returns one character per append: + for applied, - for not applied and ? for unknown. */
     static String run(long seed) {
         ToyCluster cluster = new ToyCluster(2, 1, 2, 3);
         VirtualTransport net = new VirtualTransport(cluster, seed);
@@ -51,7 +54,7 @@ class ChaosTest {
         assertThat(completions).as("seed %d", seed).hasValue(appends.size());
 
         heal(cluster, net);
-        net.runUntil(() -> false, 10_000); // what a paused node still held is handled now
+        net.runUntil(() -> false, 10_000); // Let the resumed nodes process their backlogs.
         String lists = list(net, client, 0) + list(net, client, 1);
         StringBuilder outcomes = new StringBuilder();
         for (int i = 0; i < appends.size(); i++) {

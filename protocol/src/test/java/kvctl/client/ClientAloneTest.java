@@ -7,8 +7,11 @@ import java.net.URL;
 import java.net.URLClassLoader;
 import org.junit.jupiter.api.Test;
 
+/** Checks that the client runs without any third-party libraries on the class path. */
 class ClientAloneTest {
-    /** A one-shot command loads no Netty; here there is none to be loaded. */
+    /**
+     * Short-lived CLI commands must not load Netty, so this test runs the client in a class loader that cannot find it.
+     */
     @Test
     void theClientWorksWithoutNetty() throws Exception {
         ToyCluster cluster = new ToyCluster(4, 1);

@@ -14,7 +14,10 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import org.junit.jupiter.api.Test;
 
-/** Reads and acknowledgements that ask for less, in virtual time: who is asked, and what is never given. */
+/**
+ * Tests the weaker read consistency and write acknowledgement levels in virtual time: which replica serves a request,
+ * and which results must never be returned.
+ */
 class DialsTest {
     private final ToyCluster cluster = new ToyCluster(1, 1, 2, 3);
     private final VirtualTransport net = new VirtualTransport(cluster, 1);
@@ -94,7 +97,10 @@ class DialsTest {
         assertThat(text(net.result(stale.getAsync(b("k"))))).isEqualTo("1");
     }
 
-    /** The old group may still have the key, and knows nothing of the new one's log. */
+    /**
+     * After a migration, the source group may still have the deleted key, and it knows nothing of the target group's
+     * log.
+     */
     @Test
     void C10_whatWasFoundMissingStaysSoAfterAMove() {
         Seen missing = Seen.NOTHING.and(result(new Response.NotFound(60, 2, 5)));
