@@ -16,7 +16,7 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import org.junit.jupiter.api.Test;
 
-/** The client's logic in virtual time. */
+/** Tests the client's routing, retries, sessions and error reporting against a fake cluster in virtual time. */
 class KvClientTest {
     private final ToyCluster cluster = new ToyCluster(4, 1, 2, 3);
     private final VirtualTransport net = new VirtualTransport(cluster, 1);
@@ -53,7 +53,10 @@ class KvClientTest {
         assertThat(net.result(counted.count())).isEqualTo(600);
     }
 
-    /** As with containers that publish their ports here: the map has names that only they know. */
+    /**
+     * Models containers that publish their ports on localhost, while the shard map has host names that resolve only
+     * inside the containers.
+     */
     @Test
     void nodesBehindPortsOfThisMachineAreFoundThere() {
         cluster.host = nodeId -> "container-" + nodeId;
@@ -71,7 +74,10 @@ class KvClientTest {
         assertThat(net.result(outside.statusAsync(3)).name()).isEqualTo("n3");
     }
 
-    /** As on one of three machines, where another process has the port of a node elsewhere, or nobody has it. */
+    /**
+     * Models a client on one of three hosts, where the local port that matches a remote node's port is either unused or
+     * held by another process.
+     */
     @Test
     void nodesElsewhereAreFoundWhereTheMapHasThemAlsoByWhoCameByThisMachine() {
         cluster.host = nodeId -> "db" + nodeId;
@@ -125,7 +131,8 @@ class KvClientTest {
                 .contains("repeat with --request-id " + id + " (it takes effect at most once), or check: "
                         + "kvctl get k");
         cluster.loseAnswers = false;
-        net.result(client.appendAsync(b("k"), b("x"))); // must not push the id out of the window
+        // This write must not push the id out of the deduplication window.
+        net.result(client.appendAsync(b("k"), b("x")));
         KvClient other = KvClient.builder().endpoints(List.of("127.0.0.1:1001")).build(net);
         net.result(other.appendAsync(b("k"), b("1"), RequestId.parse(id.toString())));
         assertThat(new String(net.result(client.getAsync(b("k"))).value(), UTF_8))
@@ -207,12 +214,12 @@ class KvClientTest {
     @Test
     void E4_aSessionThatWasPushedOutIsReplacedIfTheWriteWasNeverSentBefore() {
         net.result(client.putAsync(b("k"), b("1")));
-        cluster.floorMs = net.epochMs() + 50_000; // somebody's clock is ahead by 50 s
+        cluster.floorMs = net.epochMs() + 50_000; // Another client's clock is 50 s ahead.
         assertThat(net.result(client.putAsync(b("k"), b("2"))).done()).isTrue();
         assertThat(cluster.applied).isEqualTo(2);
     }
 
-    /** A machine whose clock is wrong by so much may fill a shard's table with its sessions. */
+    /** A host whose clock is years ahead can fill a shard's session table with sessions dated in the future. */
     @Test
     void E4_aTableFullOfSessionsFromAnyFutureShutsNobodyOut() {
         for (long years : new long[] {1, 30, 3000}) {
@@ -325,7 +332,10 @@ class KvClientTest {
         assertThat(net.failure(client.statusAsync(9))).hasMessage("There is no node 9.");
     }
 
-    /** As a write is that has a name from its first try on, while nodes of an older version are there. */
+    /**
+     * Models a write that has an idempotency key from its first attempt, and is rejected because some nodes still run
+     * an older release.
+     */
     @Test
     void E10_aNamedWriteThatComesAtTheWrongMomentIsNotApplied() {
         RequestId id = RequestId.named(7, 1, 1000);

@@ -18,7 +18,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 import org.junit.jupiter.api.Test;
 
-/** Calls find their shard wherever it is, in virtual time. */
+/** Tests in virtual time that the client routes requests correctly while shards migrate and groups change. */
 class MovingShardTest {
     private static final int SHARDS = 4;
 
@@ -69,13 +69,13 @@ class MovingShardTest {
         appends.forEach(append -> groups.add(append.join().groupId()));
         assertThat(groups).containsExactlyInAnyOrder(1, 2);
         tookMs.sort(null);
-        // Nobody serves the shard for 20 of 50 ms, and nodes may be a whole flip behind with their maps.
+        // No group serves the shard for 20 ms of every 50 ms, and a node's shard map may lag by a whole migration.
         assertThat(tookMs.get(750)).isLessThan(20);
         assertThat(tookMs.get(1350)).isLessThan(150);
         assertThat(net.sent - before).as("sendings of 18,000 calls").isBetween(18_000, 60_000);
     }
 
-    /** The map is the same but for the address, so its revision is, too. */
+    /** Only the node's address changes, so the shard map keeps its revision. */
     @Test
     void M11_aNodeThatWasStartedOnAnotherPortIsFound() {
         cluster.leaderId = 2;
@@ -84,7 +84,10 @@ class MovingShardTest {
         assertThat(net.result(client.getAsync(b("k"))).node()).isEqualTo("n2");
     }
 
-    /** Copied, frozen, installed, told: each takes a while, and the map is always a bit behind. */
+    /**
+     * Migrates the shard between the two groups every 50 ms. The copy, freeze, install and publish steps each take
+     * time, and the nodes' shard maps lag behind.
+     */
     private void flipEvery50Ms(long untilMs) {
         if (net.nowMs > untilMs) {
             return;
@@ -102,12 +105,13 @@ class MovingShardTest {
         cluster.startMove(shard, 2);
         connectToAll();
         cluster.freeze(shard);
-        cluster.install(shard); // The map still names the owner.
+        cluster.install(shard); // The shard map still names the source group as the owner.
         int before = net.sent;
         Result result = net.result(client.putAsync(b("k"), b("1")));
         assertThat(result.groupId()).isEqualTo(2);
         assertThat(result.attempts()).isEqualTo(2);
-        assertThat(net.sent - before).isEqualTo(3); // The owner, the target, and a look at the map.
+        // One request each to the source and the target, and one map refresh.
+        assertThat(net.sent - before).isEqualTo(3);
     }
 
     @Test
@@ -145,7 +149,7 @@ class MovingShardTest {
         assertThat(net.nowMs - startMs).isLessThan(30);
     }
 
-    /** As after a cut that is healed, or a paused node that is killed and started again. */
+    /** Models a network partition that heals, or a paused node that is killed and restarted. */
     @Test
     void aSilentLeaderIsAskedAgainAsSoonAsItHasClosedItsConnection() {
         connectToAll();
@@ -193,8 +197,8 @@ class MovingShardTest {
                 .matches("Shard " + shard + " is moving from g1 to g2 \\(last answer: n\\d: shard " + shard
                         + " is not here\\)\\. Waited 2\\.0 s\\.");
         assertThat(e.hint()).contains("kvctl migrations");
-        assertThat(net.sent - before).isLessThan(21 * 100); // Up to 50 ms apart for each call,
-        assertThat(maps).hasValueLessThan(2000 / 50 + 2); // and one look at the map for all.
+        assertThat(net.sent - before).isLessThan(21 * 100); // Each call retries at intervals of up to 50 ms.
+        assertThat(maps).hasValueLessThan(2000 / 50 + 2); // All calls share the same map refreshes.
         assertThat(net.failure(client.pageAsync(shard, b(""), b(""), 1)))
                 .hasMessageContaining("is moving from g1 to g2");
     }
@@ -344,7 +348,7 @@ class MovingShardTest {
         return new Response.Reconfigured(before, new Configuration(2, new int[SHARDS], List.of()), "");
     }
 
-    /** And learns who leads. */
+    /** Connects the client to all nodes and lets it discover the leader. */
     private void connectToAll() {
         net.result(client.putAsync(b("k"), b("0")));
         for (int nodeId = 1; nodeId <= 6; nodeId++) {

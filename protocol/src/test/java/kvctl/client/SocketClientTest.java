@@ -21,7 +21,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The real client on real sockets against toy nodes. */
+/** Tests the client over real TCP sockets against fake nodes. */
 @Timeout(600)
 class SocketClientTest {
     private final ToyCluster cluster = new ToyCluster(4, 1, 2, 3);
@@ -142,7 +142,10 @@ class SocketClientTest {
         }
     }
 
-    /** Whoever heals faults has to know: a process that is gone enforces none, one that is silent may. */
+    /**
+     * Code that removes injected faults relies on this distinction: a process that has exited enforces no faults, but
+     * an unresponsive one may.
+     */
     @Test
     void aSilentNodeIsNeverTakenForOneThatIsGone() throws Exception {
         try (ServerSocket deaf = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
@@ -152,7 +155,7 @@ class SocketClientTest {
                         .build()) {
             other.setRequestTimeoutMs(100);
             String silent = "127.0.0.1:" + deaf.getLocalPort();
-            for (int i = 0; i < 6; i++) { // Meanwhile its connection is given up, and made again.
+            for (int i = 0; i < 6; i++) { // During this loop, the connection times out and is reopened.
                 KvException e = catchThrowableOfType(KvException.class, () -> other.await(other.statusAsync(silent)));
                 assertThat(e.code()).as(e.getMessage()).isEqualTo(KvException.Code.TIMED_OUT);
             }
@@ -200,7 +203,7 @@ class SocketClientTest {
                     socket.getOutputStream().write("HTTP/1.1 400 Bad Request\r\n\r\n".getBytes(UTF_8));
                     socket.getInputStream().read(new byte[100]);
                 } catch (java.io.IOException closed) {
-                    // Nothing to do.
+                    // The client may close the connection first, which is expected.
                 }
             });
             thread.start();
@@ -247,7 +250,10 @@ class SocketClientTest {
         assertThatThrownBy(() -> client.put(b("k"), new byte[9646899])).hasMessage("Value is 9.2 MiB; limit is 4 MiB.");
     }
 
-    /** A floor far below what it must reach (100,000/s), so that a busy machine does not fail it. */
+    /**
+     * The throughput threshold is far below the target of 100,000 requests per second, so that the test passes on a
+     * busy machine.
+     */
     @Test
     void manyRequestsShareOneConnection() throws Exception {
         int count = 100_000;

@@ -22,6 +22,10 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/**
+ * Tests the client's TLS layer over real sockets: how handshake time affects timeouts, and writing after the peer has
+ * closed.
+ */
 class TlsChannelTest {
     private static final String HOST = "127.0.0.1";
 
@@ -43,7 +47,10 @@ class TlsChannelTest {
         new Certificates(certs, LocalDateTime.now().minusMinutes(5), 5).make(Map.of("n1", List.of(HOST)));
     }
 
-    /** The port takes connections and never answers, so each try is the client's own work, and then the time limit. */
+    /**
+     * The server accepts connections but never responds, so each attempt consists of the client's own handshake work
+     * followed by a timeout.
+     */
     @Test
     void theOwnPartOfAHandshakeCountsTowardsNoTimeLimit() throws IOException {
         SocketTransport transport = new SocketTransport(Tls.ofClient(certs));

@@ -18,19 +18,22 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 
 /**
- * What the toy nodes answer from: one consistent table, who leads, and the sessions, as the real machine has them. A
- * test
- * changes the public fields to make trouble.
+ * An in-memory fake cluster from which the fake nodes serve requests. Like the real state machine, it has one
+ * consistent key-value table, group leaders and deduplication sessions. Tests inject faults by changing its non-private
+ * fields.
  */
 class ToyCluster {
     private static final NodeStatus.Store STORE = new NodeStatus.Store(true, 0, 100, 0, 1 << 30, 0);
 
-    /** Says what a node does with a request before the table sees it; null: go on. */
+    /**
+     * Intercepts a request before the fake cluster processes it. It returns the response to send instead, or null to
+     * process the request normally.
+     */
     interface Trouble {
         Response meet(int nodeId, Request request);
     }
 
-    /** Returned by a trouble: no answer at all. */
+    /** The sentinel that an interceptor returns to drop a request without responding. */
     static final Response SILENCE = new Response.Ok();
 
     final int shards;
@@ -39,33 +42,33 @@ class ToyCluster {
     volatile Trouble trouble = (nodeId, request) -> null;
     volatile long floorMs;
 
-    /** Applied first, then answered with silence: the answer is lost. */
+    /** Whether requests are applied but their responses are dropped. */
     volatile boolean loseAnswers;
 
-    /** Applies a repeated write again: what the checker has to find. */
+    /** Whether a retried write is applied again, which simulates a bug that the linearizability checker must detect. */
     volatile boolean forgetful;
 
-    /** Its nodes can count rows. */
+    /** Whether the nodes support counting rows on the server. */
     boolean counts = true;
 
     int applied;
     int repeats;
 
-    /** What the controller's leader answers. */
+    /** Computes the responses of the controller's leader. */
     Function<Request, Response> controller = request -> new Response.Ok();
 
-    /** How many writes a node has not applied yet. */
+    /** The replication lag by node id: the number of writes that the node has not applied yet. */
     final Map<Integer, Integer> behind = new HashMap<>();
 
-    /** How long ago a node heard its leader, in ms. */
+    /** The time in milliseconds since each node last had contact with its leader, by node id. */
     final Map<Integer, Long> heardMs = new HashMap<>();
 
     long term = 1;
 
-    /** How many changes of the map a node has not heard of. */
+    /** The number of shard map revisions by which each node lags, by node id. */
     final Map<Integer, Integer> mapsBehind = new HashMap<>();
 
-    /** Where the map has a node. */
+    /** Maps a node id to the host name that the shard map lists for that node. */
     Function<Integer, String> host = nodeId -> "127.0.0.1";
 
     private final Map<Integer, List<Integer>> members = new TreeMap<>();
@@ -74,13 +77,16 @@ class ToyCluster {
     private final int[] owners;
     private final int[] movingTo;
 
-    /** The group that serves the shard in truth, whatever the map says; 0: none. */
+    /** For each shard, the group that actually serves it regardless of the shard map, or 0 if none does. */
     private final int[] serving;
 
     private int answering = 1;
     private Map<String, Response.Row> rows = new HashMap<>();
 
-    /** For each version the key that was written, and its row before; null: there was none. */
+    /**
+     * The undo log: for each version, the key that was written and its previous row, which is null if the key did not
+     * exist.
+     */
     private final List<Map.Entry<String, Response.Row>> before = new ArrayList<>();
 
     private final Map<String, Response> results = new HashMap<>();
@@ -100,7 +106,7 @@ class ToyCluster {
         publish();
     }
 
-    /** One more group; 0 is the controller. Its leader does not change. */
+    /** Adds a group with a fixed leader. Group 0 is the controller. */
     synchronized void addGroup(int groupId, int leader, Integer... nodeIds) {
         members.put(groupId, List.of(nodeIds));
         leaders.put(groupId, leader);
@@ -117,7 +123,9 @@ class ToyCluster {
         publish();
     }
 
-    /** The shard belongs to this group, now and without a move; 0: to nobody. */
+    /**
+     * Assigns a shard to a group immediately, without a migration. A group id of 0 leaves the shard without an owner.
+     */
     synchronized void give(int shardId, int groupId) {
         owners[shardId] = groupId;
         serving[shardId] = groupId;
@@ -156,7 +164,7 @@ class ToyCluster {
         return groupId == 1 ? leaderId : leaders.getOrDefault(groupId, 0);
     }
 
-    /** As a node knows it. */
+    /** Returns the possibly outdated shard map that the given node has. */
     synchronized ShardMap map(int nodeId) {
         int behind = mapsBehind.getOrDefault(nodeId, 0);
         return behind == 0 ? map() : maps.get(Math.max(0, maps.size() - 1 - behind));
@@ -203,7 +211,7 @@ class ToyCluster {
         return loseAnswers ? null : response;
     }
 
-    /** As a replica does whom nobody leads to the leader. */
+    /** Serves a read on the replica that received it, without redirecting the client to the leader. */
     private Response readHere(int nodeId, Request read, Freshness freshness) {
         if (freshness.level() != Freshness.Level.STALE) {
             return leader(answering) == 0
@@ -313,7 +321,7 @@ class ToyCluster {
         return new Response.Written(version, value.length, answering, version);
     }
 
-    /** In pieces of a few rows; from a node that is too old it is refused. */
+    /** Counts rows in small chunks, or rejects the request as an older release would if counting is disabled. */
     private Response count(Request.Scan scan) {
         if (!counts) {
             return new Response.Refused(Response.Code.BAD_REQUEST, "A page must have 1 to 1000 rows.", 0);

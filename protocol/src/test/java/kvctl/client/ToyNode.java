@@ -17,7 +17,7 @@ import kvctl.protocol.HelloReply;
 import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
 
-/** A node in one thread per connection that answers from a {@link ToyCluster}. */
+/** A fake node that serves requests from a {@link FakeCluster} over real sockets, with one thread per connection. */
 final class ToyNode implements AutoCloseable {
     final int nodeId;
     final ServerSocket server;
@@ -76,7 +76,7 @@ final class ToyNode implements AutoCloseable {
                 answer(answers, Frames.read(frame, 8, length));
             }
         } catch (IOException | ProtocolException closed) {
-            // The other side is gone.
+            // The client has disconnected.
         }
     }
 
@@ -106,7 +106,7 @@ final class ToyNode implements AutoCloseable {
     public void close() throws IOException {
         server.close();
         try {
-            acceptor.join(); // Until then the kernel may still take a connection.
+            acceptor.join(); // The kernel may still accept connections until the acceptor thread exits.
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

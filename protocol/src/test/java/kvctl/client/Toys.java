@@ -3,13 +3,21 @@ package kvctl.client;
 import java.util.List;
 import java.util.SplittableRandom;
 
-/** Three toy nodes in virtual time whose connections break and whose answers get lost, for tests of other packages. */
+/**
+ * A fixture for tests in other packages: three fake nodes in virtual time, with randomly dropped connections and lost
+ * responses.
+ */
 public final class Toys {
     private final ToyCluster cluster = new ToyCluster(2, 1, 2, 3);
     private final VirtualTransport net;
     private final SplittableRandom dice;
 
-    /** @param forgetful the nodes don't recognise a repeated write */
+    /**
+     * Creates a cluster whose faults are determined by the seed.
+     *
+     * @param deduplicationDisabled whether the nodes apply a retried write again instead of recognizing it as a
+     *     duplicate
+     */
     public Toys(long seed, boolean forgetful) {
         net = new VirtualTransport(cluster, seed);
         dice = new SplittableRandom(seed ^ 0x7095);

@@ -22,11 +22,11 @@ import kvctl.protocol.HelloReply;
 import kvctl.protocol.Response;
 
 /**
- * Time and network of one seed: nodes answer from a {@link ToyCluster} after a while, are paused, refuse, lose
- * connections.
+ * A deterministic {@link Transport} with virtual time and a seeded, simulated network. Nodes respond from a
+ * {@link FakeCluster} after a random delay, and tests can pause, kill or disconnect them.
  */
 final class VirtualTransport implements Transport {
-    /** One toy node as the network sees it. */
+    /** The network-level state of one fake node. */
     static final class Node {
         final int nodeId;
         boolean down;
@@ -68,7 +68,7 @@ final class VirtualTransport implements Transport {
         return nodes.get("127.0.0.1:" + cluster.ports.get(nodeId));
     }
 
-    /** Runs until the condition holds or nothing can happen any more, at most so much virtual time. */
+    /** Runs events until the condition holds, or until {@code maxMs} of virtual time has passed. */
     void runUntil(BooleanSupplier condition, long maxMs) {
         long endMs = nowMs + maxMs;
         while (!condition.getAsBoolean()) {
@@ -89,14 +89,14 @@ final class VirtualTransport implements Transport {
         }
     }
 
-    /** Waits for the result of a call, for up to a minute. */
+    /** Runs the simulation until the call completes, for up to one minute of virtual time, and returns its result. */
     <T> T result(CompletableFuture<T> call) {
         runUntil(call::isDone, LIMIT_MS);
         assertThat(call).isDone();
         return call.join();
     }
 
-    /** Waits for the failure of a call, for up to a minute. */
+    /** Runs the simulation until the call fails, for up to one minute of virtual time, and returns its exception. */
     KvException failure(CompletableFuture<?> call) {
         runUntil(call::isDone, LIMIT_MS);
         assertThat(call).isCompletedExceptionally();
@@ -126,14 +126,14 @@ final class VirtualTransport implements Transport {
         cut(node);
     }
 
-    /** Started again on another port: its old address refuses. */
+    /** Restarts a node on a different port. Its old address then refuses connections. */
     void moveTo(int nodeId, int port) {
         kill(node(nodeId));
         cluster.ports.put(nodeId, port);
         nodes.put("127.0.0.1:" + port, new Node(nodeId));
     }
 
-    /** For one more client of the same network. */
+    /** Returns a transport for an additional client on the same simulated network. */
     Transport another() {
         return new Another(this);
     }
@@ -278,7 +278,7 @@ final class VirtualTransport implements Transport {
             return true;
         }
 
-        /** What is on its way still arrives, as with real sockets. */
+        /** Closes the link. As with real sockets, requests that are already in flight still reach the node. */
         @Override
         public void close() {
             closed = true;
@@ -318,7 +318,7 @@ final class VirtualTransport implements Transport {
             });
         }
 
-        /** Frames of one connection stay in order. */
+        /** Returns a random network delay that keeps the frames of this connection in order. */
         private long delay() {
             lastMs = Math.max(lastMs, nowMs + random.nextInt(delayMaxMs));
             return lastMs - nowMs;
