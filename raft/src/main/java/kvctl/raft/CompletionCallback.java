@@ -1,28 +1,36 @@
 package kvctl.raft;
 
-/** Whoever waits for a proposal or a read. Called exactly once, by the node's loop (HAZARDS R16). */
+/**
+ * Receives the outcome of a Raft proposal or read. Exactly one of its methods is called, once, on the node's event loop
+ * (HAZARDS R16).
+ */
 public interface CompletionCallback {
     /**
-     * A proposal was committed and applied, or is accepted, or a read may now be served from the state machine.
+     * Called when a proposal has been committed and applied, when a leader-acknowledged proposal is durable on the
+     * leader, or when a read may be served from the state machine.
      *
-     * @param index of the entry, or the read index
-     * @param reply of the state machine; the term of an entry that is only {@linkplain MultiRaft#accept accepted}; null for a read
+     * @param index the log index of the proposal; for a read, the last applied index, which is at least the read index
+     * @param reply the state machine's result; the entry's term if only the leader has
+     *     {@linkplain MultiRaft#proposeWithLeaderAck acknowledged} it; null for a read
      */
     void done(long index, Object reply);
 
     void failed(Failure why);
 
-    /** Why a proposal or read got no answer. */
+    /** The reason why a proposal or read failed. */
     enum Failure {
-        /** This replica does not lead: nothing was proposed. */
+        /** This replica is not the leader. Nothing was proposed. */
         NOT_LEADER(true),
-        /** Too much is waiting already: nothing was proposed. */
+        /** The leader or follower is overloaded or busy with another operation (backpressure). Nothing was proposed. */
         TOO_BUSY(true),
-        /** A follower could not make sure in time that its state is fresh enough: another replica may. */
+        /**
+         * A follower could not confirm in time that its state is fresh enough for the read. Another replica may be able
+         * to serve it.
+         */
         TOO_OLD(true),
-        /** Leadership was lost after the proposal: it may be applied or not. */
+        /** Leadership was lost after the command was proposed, so the command may or may not be applied. */
         LOST_LEADERSHIP(false),
-        /** The node stops: it may be applied or not. */
+        /** The node is stopping, so the command may or may not be applied. */
         STOPPED(false);
 
         private final boolean definite;
@@ -31,7 +39,7 @@ public interface CompletionCallback {
             this.definite = definite;
         }
 
-        /** True if the proposal was not and will never be applied. */
+        /** Returns true if the proposal has not been applied and never will be. */
         public boolean definite() {
             return definite;
         }

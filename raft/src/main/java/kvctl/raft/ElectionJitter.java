@@ -2,18 +2,25 @@ package kvctl.raft;
 
 import java.util.random.RandomGenerator;
 
-/** How long a replica waits for a leader before it stands for election (paper §5.2). */
+/**
+ * Chooses the randomized election timeout, which is how long a replica waits for a leader before it starts an election
+ * (paper §5.2).
+ */
 public interface ElectionJitter {
-    /** @param most exclusive */
+    /** Returns an election timeout from {@code minMs} (inclusive) to {@code maxMs} (exclusive). */
     int draw(int least, int most);
 
-    /** The replica has waited so long, or hears another leader: from now on it waits as long as others do on average. */
+    /**
+     * Discards any cached random value so that the next timeout is independent of the previous ones. Called when the
+     * election timeout expires or the replica sees a new leader.
+     */
     default void anew() {}
 
     /**
-     * For several replicas of a node, which draw alike until there is another leader. So they are first, or not, in all groups that lose
-     * their leader together, and these get the same one again. Where all nodes share a machine, one that leads all groups does the
-     * work of several with half the processor time, since there is more to do in each of its turns.
+     * Returns a jitter source that gives all replicas of a node the same election timeout until it is re-randomized.
+     * Groups that lose their leader together therefore elect the same node again. When all nodes share a machine, a
+     * single node that leads all groups needs half the CPU time of several leaders, because each event-loop iteration
+     * handles a larger batch.
      */
     static ElectionJitter shared(RandomGenerator random) {
         return new ElectionJitter() {

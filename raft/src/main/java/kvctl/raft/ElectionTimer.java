@@ -1,6 +1,6 @@
 package kvctl.raft;
 
-/** When a replica that hears no leader stands for election. */
+/** Tracks the election timeout: the deadline at which a replica that has not heard from a leader starts an election. */
 final class ElectionTimer {
     private final RaftConfig config;
     private final ElectionJitter lot;
@@ -12,7 +12,12 @@ final class ElectionTimer {
         this.lot = lot;
     }
 
-    /** @param neverLed the group is new: nobody is there to be waited for */
+    /**
+     * Restarts the timer with a randomized election timeout.
+     *
+     * @param isNewGroup true if the group has never had a leader; the timeout is then shorter, because there is no
+     *     leader to wait for
+     */
     void restart(boolean neverLed, long nowMs) {
         int leastMs = neverLed ? config.heartbeatMs() : config.electionTimeoutMinMs();
         int mostMs = neverLed ? config.electionTimeoutMinMs() : config.electionTimeoutMaxMs();
@@ -20,7 +25,7 @@ final class ElectionTimer {
         deadlineMs = nowMs + timeoutMs;
     }
 
-    /** The next wait has nothing to do with the last one. */
+    /** Makes the next election timeout independent of the previous one. */
     void drawAnew() {
         lot.anew();
     }
@@ -29,7 +34,7 @@ final class ElectionTimer {
         return deadlineMs;
     }
 
-    /** From when it was last restarted to the deadline. */
+    /** Returns the current election timeout, which is the time from the last restart to the deadline. */
     int timeoutMs() {
         return timeoutMs;
     }

@@ -4,27 +4,28 @@ import java.util.Arrays;
 import java.util.Objects;
 
 /**
- * One entry of the replicated log (Raft paper, Figure 2). Immutable by agreement: nobody changes {@code command} after
- * the entry is made, so it travels from the client's frame to the disk and to the peers without a copy.
+ * An entry of the replicated log (Raft paper, Figure 2). It is immutable by convention: {@code command} must not be
+ * modified after construction, so that it can pass from the client's frame to the disk and to peers without being
+ * copied.
  *
- * @param index position in the log; the first entry of a group has index 1
- * @param term term of the leader that made the entry
- * @param kind what the entry is for
- * @param command for the state machine, or the {@link Members} as bytes; empty in a no-op
+ * @param index the position in the log; the first entry of a group has index 1
+ * @param term the term of the leader that created the entry
+ * @param kind the entry type
+ * @param command the state machine command or the serialized {@link Members}; empty for a no-op
  */
 public record Entry(long index, long term, Kind kind, byte[] command) {
-    /** Bytes that an entry costs in memory and on a wire beyond its command; used by every limit in bytes. */
+    /** The memory and network overhead of a log entry in addition to its command. All byte limits include it. */
     public static final int OVERHEAD_BYTES = 32;
 
     private static final byte[] NOTHING = new byte[0];
 
-    /** What an entry is for. The codes are stored on disk and sent to peers: never reuse one. */
+    /** The type of a log entry. The codes are stored on disk and sent to peers, so they must never be reused. */
     public enum Kind {
-        /** The empty entry of a new leader (paper §8, HAZARDS R3). */
+        /** The empty entry that a new leader appends at the start of its term (paper §8, HAZARDS R3). */
         NOOP(0),
-        /** A command of a client, given to the state machine. */
+        /** A client command that is applied to the state machine. */
         COMMAND(1),
-        /** The members of the group, in force from this entry on (paper §6, HAZARDS M3). */
+        /** A membership configuration, which takes effect as soon as the entry is appended (paper §6, HAZARDS M3). */
         MEMBERS(2);
 
         private final int code;
@@ -37,7 +38,11 @@ public record Entry(long index, long term, Kind kind, byte[] command) {
             return code;
         }
 
-        /** @throws IllegalArgumentException for a code that no version has used */
+        /**
+         * Returns the entry type with the given code.
+         *
+         * @throws IllegalArgumentException if the code is unknown
+         */
         public static Kind of(int code) {
             return switch (code) {
                 case 0 -> NOOP;
@@ -69,7 +74,7 @@ public record Entry(long index, long term, Kind kind, byte[] command) {
         return kind == other.kind && Arrays.equals(command, other.command);
     }
 
-    /** Size that counts against limits, in bytes. */
+    /** Returns the size that counts against byte limits: the command's length plus {@link #OVERHEAD_BYTES}. */
     public int sizeBytes() {
         return OVERHEAD_BYTES + command.length;
     }

@@ -8,14 +8,18 @@ import kvctl.raft.Message.ReadIndex;
 import kvctl.raft.Message.ReadIndexReply;
 
 /**
- * Linearizable reads at a follower (thesis §6.4): it asks its leader how far it must have applied, and serves them itself
- * when it has. Those that have come when a question is first sent share it. They wait for one leader only, and for an
- * election timeout at most (HAZARDS C3, C11). Times are real ones: see {@link Raft#realMs}.
+ * Implements linearizable follower reads with the ReadIndex protocol (thesis §6.4). The follower requests a read index
+ * from its leader and serves the reads locally once it has applied that index. All reads that arrive before a request
+ * is first sent share that request. Reads fail when the leader changes, or after one election timeout (HAZARDS C3,
+ * C11). All times include process pauses; see {@link Raft#realMs}.
  */
 final class FollowerReads {
     private static final long UNANSWERED = -1;
 
-    /** Tokens begin below it, so that answers to questions of the process before this one mean nothing (HAZARDS C2). */
+    /**
+     * The upper bound of the random first request token. A random start ensures that replies to requests from before a
+     * restart are ignored (HAZARDS C2).
+     */
     private static final long FIRST_TOKENS = 1L << 48;
 
     private static final class Question {
@@ -39,7 +43,10 @@ final class FollowerReads {
     private final RandomGenerator random;
     private final List<CompletionCallback> arrived = new ArrayList<>();
     private final ArrayDeque<Question> questions = new ArrayDeque<>();
-    /** What {@link WaitingReads} takes: those that ended without an answer. */
+    /**
+     * Reads that failed without obtaining a read index. {@link ReadCoordinator} drains this list and notifies the
+     * callbacks.
+     */
     final List<CompletionCallback> failed = new ArrayList<>();
 
     private int asking;
@@ -54,7 +61,7 @@ final class FollowerReads {
         this.random = random;
     }
 
-    /** False if too many wait. */
+    /** Queues a follower read. Returns false if too many reads are already pending. */
     boolean read(CompletionCallback waiter) {
         boolean taken = arrived.size() + asking < config.limits().waitingReads();
         if (taken) {
@@ -63,7 +70,10 @@ final class FollowerReads {
         return taken;
     }
 
-    /** Whom this replica follows now; nobody else answers what was asked of the one before. */
+    /**
+     * Records the current term and leader. If either has changed, all outstanding ReadIndex requests fail, because only
+     * the previous leader could answer them. Queued reads also fail if there is no other node to query.
+     */
     void follow(long currentTerm, int newLeaderId) {
         if (currentTerm != term || newLeaderId != leaderId) {
             questions.forEach(question -> failed.addAll(question.waiters));
@@ -78,7 +88,10 @@ final class FollowerReads {
         }
     }
 
-    /** Hands over those that may be served once {@code commitIndex} is applied, and gives up those that waited too long. */
+    /**
+     * Moves reads whose read index is committed locally to {@code confirmed}, and fails those that have waited for an
+     * election timeout.
+     */
     void confirm(long commitIndex, long nowMs, List<LeaderState.Read> confirmed) {
         while (!questions.isEmpty()) {
             Question oldest = questions.peek();
@@ -94,7 +107,10 @@ final class FollowerReads {
         }
     }
 
-    /** The question to send to the leader now, for those that have come or once more; null: none. */
+    /**
+     * Returns the ReadIndex request to send to the leader now, either for newly queued reads or as a retry, or null if
+     * none is due.
+     */
     ReadIndex question(long nowMs) {
         if (!arrived.isEmpty()) {
             if (token == 0) {
@@ -112,9 +128,11 @@ final class FollowerReads {
     }
 
     /**
-     * An answer holds for the questions before the one that it answers, too.
+     * Records the leader's read index for the matching request and for all earlier unanswered requests, for which it is
+     * also valid.
      *
-     * @return when the newest of them was asked; {@link ReadFreshness#NEVER} if there is none that had no answer yet
+     * @return the time at which the newest of those requests was first sent, or {@link ReadFreshness#NEVER} if the
+     *     reply completes no request
      */
     long answered(ReadIndexReply reply) {
         long askedMs = ReadFreshness.NEVER;
@@ -128,7 +146,9 @@ final class FollowerReads {
         return askedMs;
     }
 
-    /** When to ask again or give up. */
+    /**
+     * Returns the time of the next ReadIndex retry or timeout, or {@link Long#MAX_VALUE} if no request is outstanding.
+     */
     long nextMs() {
         if (questions.isEmpty()) {
             return Long.MAX_VALUE;

@@ -1,13 +1,13 @@
 package kvctl.raft;
 
 /**
- * What a replica must not forget beside its log (paper, Figure 2, "persistent state").
+ * The term and vote that a replica must persist in addition to its log (paper, Figure 2, "persistent state").
  *
- * @param currentTerm latest term the replica has seen; 0 before the first election
- * @param votedFor node id that got this replica's vote in {@code currentTerm}, or {@link #NOBODY}
+ * @param currentTerm the latest term that the replica has seen; 0 before the first election
+ * @param votedFor the id of the node that received this replica's vote in {@code currentTerm}, or {@link #NO_NODE}
  */
 public record HardState(long currentTerm, int votedFor) {
-    /** No vote given in this term. Node ids start at 1. */
+    /** The node id that means "none", as in no vote or no known leader. Real node ids start at 1. */
     public static final int NOBODY = 0;
 
     public static final HardState INITIAL = new HardState(0, NOBODY);

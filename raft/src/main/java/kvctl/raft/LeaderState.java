@@ -12,26 +12,44 @@ import kvctl.raft.Message.AppendEntriesReply;
 import kvctl.raft.Ready.ChunkWanted;
 import kvctl.raft.Ready.Outgoing;
 
-/** A leader's side of replication and of linearizable reads. Exists only while the replica leads, for one term. */
+/**
+ * The volatile state and logic of a Raft leader: log replication, linearizable reads, the leader lease, membership
+ * changes and leadership transfer. An instance exists only while the replica is the leader, for a single term.
+ *
+ * <p>Each broadcast of AppendEntries starts a numbered heartbeat round. Once a quorum has acknowledged a round, no
+ * other leader can have existed when that round started.
+ */
 final class LeaderState {
-    /** Election timeouts without an answer after which a snapshot is given up. */
+    /** The number of election timeouts without a reply from a follower after which its snapshot transfer is aborted. */
     private static final int SNAPSHOT_PATIENCE = 10;
 
-    /** A read whose round has been confirmed: it may be served once {@code readIndex} is applied. */
+    /**
+     * A linearizable read that may be served once a quorum has acknowledged heartbeat round {@code round} and
+     * {@code readIndex} has been applied.
+     */
     record Read(CompletionCallback waiter, long readIndex, long round) {}
 
-    /** A follower's {@link Message.ReadIndex}, a read like others but for its answer. */
+    /**
+     * A follower's {@link Message.ReadIndex} request. It is confirmed like a local read, but completes with a reply
+     * message instead of a callback.
+     */
     private record Question(int from, long token, long readIndex, long round) {}
 
     private final RaftConfig config;
     private final RaftLog log;
     private final long term;
-    /** Index of this term's no-op: until it is committed nothing is known of commitIndex (HAZARDS R3). */
+    /**
+     * The index of this term's no-op entry. Until that entry is committed, the leader's commit index may be stale
+     * (HAZARDS R3).
+     */
     private final long noopIndex;
 
-    /** Of the members in force. */
+    /** The quorum of the current membership configuration. */
     private Quorum quorum;
-    /** False if the leader is to be removed by them: it leads on, and is part of no majority (HAZARDS M5). */
+    /**
+     * False if the current configuration removes this leader. It then continues to lead, but does not count toward any
+     * quorum (HAZARDS M5).
+     */
     private boolean votes;
 
     private final List<Progress> followers = new ArrayList<>();
@@ -40,25 +58,33 @@ final class LeaderState {
     private final List<Question> arrivedQuestions = new ArrayList<>();
     private final ArrayDeque<Question> roundQuestions = new ArrayDeque<>();
     private long round;
-    /** A round whose beginning is remembered until a quorum has answered; 0: none. */
+    /**
+     * The heartbeat round whose start time will renew the lease once a quorum acknowledges it, or 0 if there is none.
+     */
     private long timedRound;
 
     private long timedMs;
     private long timedIndex;
-    /** A quorum has answered a round that was begun then, so nobody else led by that time. */
+    /**
+     * The start time of the latest lease round that a quorum has acknowledged. No other node had become leader by that
+     * time.
+     */
     private long ledMs = ReadFreshness.NEVER;
 
     private long ledIndex;
-    /** A TimeoutNow that is still on its way may make another leader while followers hear this one (HAZARDS R14). */
+    /**
+     * True once TimeoutNow has been sent in this term. While in flight, that message can elect another leader even
+     * though followers still hear from this one, so the lease is no longer safe (HAZARDS R14).
+     */
     private boolean leaseIsOver;
 
     private long transfers;
     private long uncommittedBytes;
     long heartbeatDueMs;
 
-    /** The commit index that the last messages to followers have carried. */
+    /** The commit index that was most recently sent to followers. */
     private long toldCommitIndex;
-    /** Node that leadership is handed to, 0 if none. */
+    /** The target node of the leadership transfer in progress, or 0 if there is none. */
     private int transferTarget;
 
     private long transferDeadlineMs;
@@ -71,12 +97,16 @@ final class LeaderState {
         this.noopIndex = log.lastIndex() + 1;
         this.heartbeatDueMs = nowMs;
         for (long index = commitIndex + 1; index < noopIndex; index++) {
-            uncommittedBytes += log.get(index).sizeBytes(); // The limit holds across terms (HAZARDS A1).
+            // Entries from earlier terms also count toward the limit on uncommitted bytes (HAZARDS A1).
+            uncommittedBytes += log.get(index).sizeBytes();
         }
         follow(log.members(), nowMs);
     }
 
-    /** True if heartbeats are due. They are on the beat for all groups of a node, so that they share frames. */
+    /**
+     * Returns true if a heartbeat is due, and if so schedules the next one. Heartbeats are aligned to multiples of the
+     * heartbeat interval, so that the heartbeats of all groups on a node share network frames.
+     */
     boolean beats(long nowMs) {
         boolean due = nowMs >= heartbeatDueMs;
         if (due) {
@@ -102,9 +132,9 @@ final class LeaderState {
         return null;
     }
 
-    // --- members ---
+    // --- membership changes ---
 
-    /** They are in force from now on. */
+    /** Switches to a new membership configuration by updating the quorum and the set of tracked followers. */
     private void follow(Members members, long nowMs) {
         quorum = members.quorum();
         votes = quorum.nodeIds().contains(config.nodeId());
@@ -118,7 +148,10 @@ final class LeaderState {
         followers.sort(Comparator.comparingInt(progress -> progress.nodeId));
     }
 
-    /** One change at a time, and the first when it is proven what is committed (HAZARDS M1). */
+    /**
+     * Returns true if a membership change may start. Only one change may be in progress, and the leader must first have
+     * committed an entry of its own term (HAZARDS M1).
+     */
     boolean canChange(long commitIndex) {
         return isDecided(commitIndex) && votes && !log.members().isJoint();
     }
@@ -128,8 +161,9 @@ final class LeaderState {
     }
 
     /**
-     * True if each new voter holds the entry that made it a learner. Before that it gives no votes, and a group that
-     * needed them would never have a leader again.
+     * Returns true if every learner that {@code next} promotes to voter has replicated the latest configuration entry,
+     * and so knows that it is a member. Until then it grants no votes, and a group that needed those votes could never
+     * elect a leader again.
      */
     boolean isReadyFor(Members next) {
         long named = log.configurations().latestIndex();
@@ -139,7 +173,7 @@ final class LeaderState {
                 .allMatch(progress -> progress != null && progress.countedMatch() >= named);
     }
 
-    /** Appends the members that come next, which are in force at once (HAZARDS M3). */
+    /** Appends a configuration entry, which takes effect immediately (HAZARDS M3), and returns its index. */
     long change(Members next, long nowMs) {
         Entry entry = Entry.members(log.lastIndex() + 1, term, next);
         log.append(entry);
@@ -148,7 +182,10 @@ final class LeaderState {
         return entry.index();
     }
 
-    /** True if committed members demand a next step: the end of their joint configuration, or of this leadership. */
+    /**
+     * Returns true if the committed configuration requires a follow-up step: leaving joint consensus, or transferring
+     * leadership because this leader was removed.
+     */
     private boolean mustSettle(long commitIndex) {
         return (!votes || log.members().isJoint()) && isDecided(commitIndex);
     }
@@ -161,7 +198,7 @@ final class LeaderState {
         }
     }
 
-    /** The voter that holds most of the log. */
+    /** Returns the responsive voter with the highest match index, or 0 if there is none. */
     private int successor(long nowMs) {
         return followers.stream()
                 .filter(progress -> quorum.voters().contains(progress.nodeId) && progress.hears(nowMs, config))
@@ -170,7 +207,7 @@ final class LeaderState {
                 .orElse(HardState.NOBODY);
     }
 
-    /** See {@link MultiRaft#risks}. */
+    /** Returns the availability risks of changing the membership to {@code next}. See {@link MultiRaft#assessRisks}. */
     EnumSet<MembershipRisk> risks(Members next, long commitIndex, long nowMs) {
         Quorum after = next.quorum();
         EnumSet<MembershipRisk> risks = EnumSet.noneOf(MembershipRisk.class);
@@ -205,7 +242,10 @@ final class LeaderState {
 
     // --- proposals and commitment ---
 
-    /** True if the leader takes no more proposals for now (HAZARDS A1, R14). */
+    /**
+     * Returns true if the leader must reject a proposal of this size, because a leadership transfer is in progress or
+     * the limit on uncommitted bytes would be exceeded (HAZARDS A1, R14).
+     */
     boolean busy(int moreBytes) {
         return transferTarget != 0
                 || (uncommittedBytes > 0
@@ -222,19 +262,23 @@ final class LeaderState {
         }
     }
 
-    /** The index that may be committed: on a quorum, and of this term (paper §5.4.2); else 0. */
+    /**
+     * Returns the highest index that is replicated on a quorum, or 0 if that entry is not from the current term (paper
+     * §5.4.2).
+     */
     long committable() {
         long index = quorum.reachedValue(nodeId ->
                 nodeId == config.nodeId() ? log.savedIndex() : follower(nodeId).countedMatch());
         return index >= noopIndex ? index : 0;
     }
 
-    // --- sending ---
+    // --- sending to followers ---
 
     /**
-     * What each follower should be sent now. A broadcast goes to all, as a heartbeat or to confirm leadership.
+     * Collects the AppendEntries messages and snapshot chunks that each follower should be sent now. If a heartbeat is
+     * due or reads need leadership confirmed, every follower is sent a message.
      *
-     * @return true if a round was begun with it
+     * @return true if this call started a new heartbeat round
      */
     boolean replicate(long commitIndex, boolean heartbeat, long nowMs, List<Outgoing> out, List<ChunkWanted> chunks) {
         boolean broadcast = heartbeat || readsCanStart(commitIndex);
@@ -261,12 +305,19 @@ final class LeaderState {
         return broadcast;
     }
 
-    /** See {@link MultiRaft#hasUntoldCommits}. */
+    /**
+     * Returns true if the commit index has advanced since it was last sent to followers. See
+     * {@link MultiRaft#hasUnannouncedCommits}.
+     */
     boolean hasNotTold(long commitIndex) {
         return commitIndex > toldCommitIndex && !followers.isEmpty();
     }
 
-    /** With the entry that should match: two histories can have the same terms, but not the same entries (HAZARDS D20). */
+    /**
+     * Sends a probe to find where the follower's log matches, unless a probe is in flight or a snapshot is needed. The
+     * probe repeats the last entry that is expected to match, because two diverged logs can have equal terms but
+     * different entries (HAZARDS D20).
+     */
     private boolean probe(Progress progress, long commitIndex, List<Outgoing> out) {
         if (needsSnapshot(progress) || progress.waiting) {
             return false;
@@ -304,7 +355,10 @@ final class LeaderState {
         return true;
     }
 
-    /** Without entries. Where the follower's log is unknown it claims nothing about it: index 0 matches everywhere. */
+    /**
+     * Creates an AppendEntries message without entries. If the follower's log position is unknown, the previous log
+     * index is 0, which matches every log.
+     */
     private AppendEntries heartbeat(Progress progress, long commitIndex) {
         boolean isKnown = progress.mode == Progress.Mode.REPLICATE && progress.nextIndex >= log.firstIndex();
         return append(isKnown ? progress.nextIndex : 1, commitIndex, 0);
@@ -318,11 +372,12 @@ final class LeaderState {
                 term, config.nodeId(), prevLogIndex, prevLogTerm, entries, commitIndex, log.lastIndex(), round);
     }
 
-    // --- answers ---
+    // --- replies from followers ---
 
     void answered(Progress progress, long answeredRound, boolean counts, long nowMs) {
         progress.lastContactMs = nowMs;
-        // Only news makes it count again: a late answer may be of the replica that the node had before (HAZARDS D11).
+        // Only a reply to a newer round makes the follower count toward quorums again, because a delayed reply may come
+        // from the node's previous replica (HAZARDS D11).
         progress.counts = counts && (progress.counts || answeredRound > progress.ackedRound);
         progress.ackedRound = Math.max(progress.ackedRound, answeredRound);
     }
@@ -340,7 +395,7 @@ final class LeaderState {
     void appendAnswered(Progress progress, AppendEntriesReply reply) {
         progress.refusesVotesMs = reply.refusesVotesMs();
         if (reply.round() == 0) {
-            return; // Refuses a message of an older term: says nothing of this one.
+            return; // Round 0 rejects a message from an older term, so it says nothing about the current term.
         }
         if (reply.success()) {
             matched(progress, reply);
@@ -350,7 +405,8 @@ final class LeaderState {
         } else if (progress.mode != Progress.Mode.SNAPSHOT && reply.conflictIndex() < progress.nextIndex) {
             long last = log.lastIndexOfTermAtMost(reply.conflictIndex(), reply.conflictTerm());
             boolean inLog = reply.conflictIndex() >= log.start().index() && log.term(last) <= reply.conflictTerm();
-            progress.probeFrom(inLog ? last + 1 : log.start().index()); // Before the log's start: a snapshot.
+            // An index before the log start triggers a snapshot.
+            progress.probeFrom(inLog ? last + 1 : log.start().index());
         }
     }
 
@@ -366,7 +422,8 @@ final class LeaderState {
         if (caughtUp) {
             progress.replicate();
         } else if (progress.mode == Progress.Mode.SNAPSHOT && index >= progress.snapshotIndex) {
-            progress.sendSnapshot(++transfers); // It holds this snapshot, and the log has moved on meanwhile.
+            // The follower has installed this snapshot, but the log has been compacted further in the meantime.
+            progress.sendSnapshot(++transfers);
         } else if (progress.mode == Progress.Mode.PROBE && reply.round() > progress.askedRound) {
             progress.waiting = false; // The probe was lost.
         }
@@ -380,15 +437,16 @@ final class LeaderState {
             progress.sendSnapshot(++transfers);
         }
         if (nextOffset != 0 && nextOffset <= progress.transferOffset && answeredRound < progress.askedRound) {
-            return; // An older answer that came late (HAZARDS A5).
+            return; // Ignore a delayed reply to an earlier chunk (HAZARDS A5).
         }
         progress.transferOffset = nextOffset;
         progress.waiting = false;
     }
 
     /**
-     * Not to a follower that does not answer for long: an open snapshot holds disk space (HAZARDS S6, A1). For a while it may
-     * be busy with what it has received.
+     * Returns true if the snapshot transfer to a follower should stay open. A short silence is tolerated because the
+     * follower may be busy storing what it has received. After a long one the transfer is aborted, because an open
+     * snapshot pins disk space (HAZARDS S6, A1).
      */
     boolean sendsSnapshotTo(int nodeId, long nowMs) {
         Progress progress = follower(nodeId);
@@ -398,7 +456,9 @@ final class LeaderState {
                 && nowMs - progress.lastContactMs < patienceMs;
     }
 
-    /** The snapshot of this transfer can't be read on: begin another. */
+    /**
+     * Starts a new snapshot transfer to a follower because the snapshot of the given transfer can no longer be read.
+     */
     void transferLost(int nodeId, long transferId) {
         Progress progress = follower(nodeId);
         if (progress != null && progress.transferId == transferId) {
@@ -417,7 +477,10 @@ final class LeaderState {
         arrivedReads.add(waiter);
     }
 
-    /** Reads wait that no round was begun for, and commitIndex is proven in this term (HAZARDS C1, R3). */
+    /**
+     * Returns true if reads are waiting for a heartbeat round and the leader has committed an entry in its own term
+     * (HAZARDS C1, R3).
+     */
     boolean readsCanStart(long commitIndex) {
         return (!arrivedReads.isEmpty() || !arrivedQuestions.isEmpty()) && commitIndex >= noopIndex;
     }
@@ -436,7 +499,10 @@ final class LeaderState {
         arrivedQuestions.clear();
     }
 
-    /** Moves the reads whose round a quorum has answered to {@code confirmed}. */
+    /**
+     * Moves the reads whose heartbeat round a quorum has acknowledged to {@code confirmed}, and renews the lease if the
+     * lease round has been acknowledged.
+     */
     void confirmReads(List<Read> confirmed) {
         if (roundReads.isEmpty() && timedRound == 0) {
             return;
@@ -452,7 +518,7 @@ final class LeaderState {
         }
     }
 
-    /** Every read that is not confirmed; leadership is over (HAZARDS C3). */
+    /** Returns the callbacks of all unconfirmed reads, so that they can be failed when leadership ends (HAZARDS C3). */
     List<CompletionCallback> pendingReads() {
         List<CompletionCallback> pending = new ArrayList<>();
         roundReads.forEach(read -> pending.add(read.waiter()));
@@ -460,14 +526,17 @@ final class LeaderState {
         return pending;
     }
 
-    /** A follower asks. A repeat is a read of its own, too: only a round that begins after it can answer it (HAZARDS C2). */
+    /**
+     * Queues a follower's ReadIndex request, or drops it if too many reads are pending. A retransmission counts as a
+     * new read, because only a heartbeat round that starts after its arrival can confirm it (HAZARDS C2).
+     */
     void asked(int from, long token) {
         if (!tooManyReads()) {
             arrivedQuestions.add(new Question(from, token, 0, 0));
         }
     }
 
-    /** Answers the followers whose round a quorum has answered. */
+    /** Replies to the ReadIndex requests whose heartbeat round a quorum has acknowledged. */
     void answerFollowers(List<Outgoing> out) {
         long reached = roundQuestions.isEmpty() ? 0 : reachedRound();
         while (!roundQuestions.isEmpty() && roundQuestions.peek().round <= reached) {
@@ -476,9 +545,12 @@ final class LeaderState {
         }
     }
 
-    // --- the lease (thesis §6.4.1) ---
+    // --- leader lease (thesis §6.4.1) ---
 
-    /** The newest round is begun now; that is remembered, unless an earlier one still waits for its answers. */
+    /**
+     * Records the start time of the newest heartbeat round for lease renewal, unless an earlier lease round is still
+     * awaiting acknowledgement.
+     */
     void time(long commitIndex, long nowMs) {
         if (timedRound == 0) {
             timedRound = round;
@@ -488,8 +560,9 @@ final class LeaderState {
     }
 
     /**
-     * True if nobody else can lead yet. A quorum heard this leader after {@link #ledMs}, and each of it refuses votes for some
-     * time after that, by its own clock (HAZARDS C6).
+     * Returns true if the leader lease is valid, which means that no other node can be leader yet. A quorum heard from
+     * this leader after {@link #leaseStartMs}, and each of its members then refuses to vote for a period measured on
+     * its own clock (HAZARDS C6).
      */
     boolean holdsLease(long commitIndex, long nowMs) {
         long refusesVotesMs = config.electionTimeoutMinMs();
@@ -501,12 +574,12 @@ final class LeaderState {
         return !leaseIsOver && commitIndex >= noopIndex && ReadFreshness.longest(ledMs, nowMs) < refusesVotesMs;
     }
 
-    /** See {@link #ledMs}. */
+    /** Returns the latest time at which this node is known to have been the leader, or {@link ReadFreshness#NEVER}. */
     long ledMs() {
         return ledMs;
     }
 
-    /** A state that has applied it holds everything that was acknowledged before {@link #ledMs}, by whomever. */
+    /** Returns an index that covers every write acknowledged by any leader before {@link #leaseStartMs}. */
     long ledIndex() {
         return ledIndex;
     }
@@ -515,19 +588,22 @@ final class LeaderState {
         return noopIndex;
     }
 
-    // --- staying in office, handing over ---
+    // --- CheckQuorum and leadership transfer ---
 
-    /** False if no quorum has answered for an election timeout (CheckQuorum, thesis §6.2). */
+    /** Returns false if no quorum has replied within an election timeout (CheckQuorum, thesis §6.2). */
     boolean hearsQuorum(long nowMs) {
         return quorum.reached(nodeId -> isThere(nodeId, nowMs));
     }
 
-    /** True if the leader is removed, and has asked another one to follow, or tried to for long enough (HAZARDS M5). */
+    /**
+     * Returns true if this leader has been removed from the group and its leadership transfer has either sent
+     * TimeoutNow or timed out (HAZARDS M5).
+     */
     boolean hasLeft(long nowMs) {
         return !votes && transferTarget != 0 && (timeoutNowSent || nowMs >= transferDeadlineMs);
     }
 
-    /** Does what is due. */
+    /** Aborts a leadership transfer that has timed out, or takes the next step of a committed membership change. */
     void tick(long commitIndex, long nowMs) {
         if (transferTarget != 0 && nowMs >= transferDeadlineMs) {
             transferTarget = 0;
@@ -536,12 +612,15 @@ final class LeaderState {
         }
     }
 
-    /** True if another turn has something to do without new input. */
+    /** Returns true if the leader has work for another event-loop iteration even without new input. */
     boolean hasMore(long commitIndex) {
         return readsCanStart(commitIndex) || mustSettle(commitIndex);
     }
 
-    /** Hands over to another voter as soon as that has caught up; given up after an election timeout. */
+    /**
+     * Starts a leadership transfer to another voter, which proceeds once that voter has caught up. The transfer is
+     * aborted after an election timeout.
+     */
     void transfer(int toNodeId, long nowMs) {
         if (toNodeId != config.nodeId() && quorum.voters().contains(toNodeId)) {
             transferTarget = toNodeId;
@@ -550,7 +629,9 @@ final class LeaderState {
         }
     }
 
-    /** Asks the target for an election, once, when it holds everything (thesis §3.10). */
+    /**
+     * Sends TimeoutNow to the target of the leadership transfer, once, as soon as its log is up to date (thesis §3.10).
+     */
     void handOver(List<Outgoing> out) {
         if (transferTarget == 0 || timeoutNowSent) {
             return;

@@ -5,41 +5,50 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 
 /**
- * The members of a group at each index of its log: those that the newest entry up to there names, committed or not
- * (paper §6, HAZARDS M3). A change that is cut off with the log's end never was (M8).
+ * Tracks a group's membership configuration at each log index. The configuration at an index is the one in the latest
+ * configuration entry up to that index, whether or not it is committed (paper §6, HAZARDS M3). A change whose entry is
+ * truncated from the log is rolled back (M8).
  */
 final class MemberHistory {
-    /** By the index from which on they are in force; the first ones are committed. */
+    /** The configurations, keyed by the log index at which each takes effect. The first one is always committed. */
     private final TreeMap<Long, Members> from = new TreeMap<>();
 
     private final Members founders;
 
-    // The last ones, since every message and every turn asks for them.
+    // The latest configuration is cached because every message and every event-loop iteration reads it.
     private Members latest;
     private long latestIndex;
 
-    /** @param founders in force as long as neither the log nor the state names any */
+    /**
+     * Creates a history that contains only the initial configuration.
+     *
+     * @param initialMembers the configuration to use while neither the log nor the applied state contains one
+     */
     MemberHistory(Members founders) {
         this.founders = founders;
         put(0, founders);
     }
 
-    /** In force now. */
+    /** Returns the current membership configuration, which may be uncommitted. */
     Members latest() {
         return latest;
     }
 
-    /** The entry that names {@link #latest}. */
+    /** Returns the log index at which the {@link #latest} configuration took effect. */
     long latestIndex() {
         return latestIndex;
     }
 
-    /** @param index not below that of the applied state, which names no earlier ones */
+    /**
+     * Returns the membership configuration in effect at a log index.
+     *
+     * @param index must not be below the last applied index, because earlier configurations are discarded
+     */
     Members at(long index) {
         return index >= latestIndex ? latest : from.floorEntry(index).getValue();
     }
 
-    /** True if it holds for the members at {@code index}, or for later ones. */
+    /** Returns true if the configuration in effect at {@code index}, or any later one, matches the predicate. */
     boolean anySince(long index, Predicate<Members> wanted) {
         return from.tailMap(from.floorKey(index)).values().stream().anyMatch(wanted);
     }
@@ -57,12 +66,16 @@ final class MemberHistory {
         }
     }
 
-    /** Forgets those before the ones at {@code index}, which is committed. */
+    /** Discards the configurations older than the one in effect at {@code index}, which must be committed. */
     void dropBefore(long index) {
         from.headMap(from.floorKey(index)).clear();
     }
 
-    /** @param members those that the state names, which ends at {@code index}; null if it names none */
+    /**
+     * Replaces the history up to {@code index} with the configuration stored in the applied state.
+     *
+     * @param members the configuration as of {@code index}, or null to use the initial configuration
+     */
     void startAt(long index, Members members) {
         from.headMap(index, true).clear();
         from.put(index, members == null ? founders : members);

@@ -8,24 +8,24 @@ import java.util.List;
 import java.util.TreeSet;
 
 /**
- * The members of a group, which the paper calls its configuration (§6); a value. A change is made out of the members
- * in force: {@code members.removing(3).promoting(4)}.
+ * The immutable membership configuration of a Raft group (paper §6). A new configuration is derived from the current
+ * one, for example {@code members.withoutMember(3).withPromoted(4)}.
  *
- * @param voters those whose votes and copies count; in a joint configuration the new ones
- * @param outgoing in a joint configuration the voters before; else empty
- * @param learners those that get all entries and count nowhere (thesis §4.2.1)
+ * @param voters the members that count toward elections and commitment; in a joint configuration, the new voters
+ * @param outgoing the old voters in a joint configuration, otherwise empty
+ * @param learners the non-voting members, which receive all entries but count toward no quorum (thesis §4.2.1)
  */
 public record Members(List<Member> voters, List<Member> outgoing, List<Member> learners) {
-    /** All that a replica knows that joins a group and has heard nothing of it yet. */
+    /** The empty configuration of a replica that is joining a group and has not received the group's membership yet. */
     public static final Members UNKNOWN = new Members(List.of(), List.of(), List.of());
 
     private static final int MEMBER_BYTES = Integer.BYTES + Long.BYTES;
 
     /**
-     * A replica on a node. If it is deleted, or the disk wiped, another replica takes its place, which knows nothing
-     * of what the first one had promised (HAZARDS D11, M6).
+     * Identifies a group member by node and replica. If a replica is deleted or its disk is wiped, its replacement is a
+     * different member, because it has lost the votes and acknowledgements of the old one (HAZARDS D11, M6).
      *
-     * @param replica a number that no other replica of the group had on this node; 0 for those that began the group
+     * @param replicaId an id that no other replica of the group has had on this node; 0 for the group's initial members
      */
     public record Member(int nodeId, long replica) {}
 
@@ -39,17 +39,17 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
         return members.stream().sorted(Comparator.comparingInt(Member::nodeId)).toList();
     }
 
-    /** The voters that begin a group. */
+    /** Returns the initial configuration of a group, with the given nodes as voters. */
     public static Members of(List<Integer> nodeIds) {
         return new Members(nodeIds.stream().map(id -> new Member(id, 0)).toList(), List.of(), List.of());
     }
 
-    // --- changes
+    // --- membership changes ---
 
     /**
-     * With one more learner.
+     * Returns a copy of this configuration with an additional learner.
      *
-     * @throws IllegalArgumentException if the node has a member already: a lost one has to be removed first
+     * @throws IllegalArgumentException if the node is already a member; a lost replica must be removed first
      */
     public Members adding(int nodeId, long replica) {
         check(!nodeIds().contains(nodeId), nodeId, "is a member already");
@@ -57,9 +57,9 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
     }
 
     /**
-     * With a learner as a voter.
+     * Returns a copy of this configuration in which the given learner is a voter.
      *
-     * @throws IllegalArgumentException if it is no learner
+     * @throws IllegalArgumentException if the node is not a learner
      */
     public Members promoting(int nodeId) {
         Member learner = of(learners, nodeId);
@@ -68,9 +68,9 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
     }
 
     /**
-     * Without a member.
+     * Returns a copy of this configuration without the given voter or learner.
      *
-     * @throws IllegalArgumentException if it is none, or the last voter
+     * @throws IllegalArgumentException if the node is not a member, or is the last voter
      */
     public Members removing(int nodeId) {
         check(of(voters, nodeId) != null || of(learners, nodeId) != null, nodeId, "is no member");
@@ -79,10 +79,11 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
     }
 
     /**
-     * The next change on the way to voters that somebody wants: replicas that took the place of lost ones can only join
-     * when those are gone; then all that are missing learn; at last the voters change, in one step.
+     * Returns the next configuration on the path to the target voters. Lost replicas are removed first, because their
+     * replacements cannot join before that. Then all missing members are added as learners. Finally the voters are
+     * changed in a single step.
      *
-     * @return these themselves if they are as wanted
+     * @return a configuration equal to this one if the target has been reached
      */
     public Members stepTowards(List<Member> wanted) {
         Members left = new Members(notLost(voters, wanted), outgoing, notLost(learners, wanted));
@@ -95,7 +96,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
         return taught.equals(this) ? new Members(wanted, outgoing, List.of()) : taught;
     }
 
-    /** Without those whose node is to have another replica. */
+    /** Returns the members except those whose node has a different replica in {@code target}. */
     private static List<Member> notLost(List<Member> members, List<Member> wanted) {
         return members.stream()
                 .filter(member -> wanted.contains(member) || of(wanted, member.nodeId()) == null)
@@ -126,9 +127,10 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
     }
 
     /**
-     * What is to be appended on the way from here to {@code next}: a joint configuration if the voters change.
+     * Returns the configuration to append to the log in order to reach {@code next}: a joint configuration if the
+     * voters change, otherwise {@code next} itself.
      *
-     * @throws IllegalArgumentException if a node would have two replicas meanwhile
+     * @throws IllegalArgumentException if a node would have two replicas during the transition
      */
     Members towards(Members next) {
         Members step = next.voters.equals(voters) ? next : new Members(next.voters, voters, next.learners);
@@ -139,19 +141,19 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
         return step;
     }
 
-    /** What follows a joint configuration: the new one alone. */
+    /** Returns the configuration that ends joint consensus, which is this one without the outgoing voters. */
     Members settled() {
         return new Members(voters, List.of(), learners);
     }
 
-    // --- questions
+    // --- queries ---
 
-    /** True between the two halves of a change of voters (paper §6). */
+    /** Returns true if this is a joint configuration, which contains both the old and the new voters (paper §6). */
     public boolean isJoint() {
         return !outgoing.isEmpty();
     }
 
-    /** All nodes with a member, in order. */
+    /** Returns the node ids of all voters and learners in ascending order. */
     public TreeSet<Integer> nodeIds() {
         TreeSet<Integer> nodeIds = new TreeSet<>();
         voters.forEach(member -> nodeIds.add(member.nodeId()));
@@ -160,7 +162,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
         return nodeIds;
     }
 
-    /** Of that node; null if it has none. */
+    /** Returns the member on the given node, or null if there is none. */
     Member member(int nodeId) {
         for (List<Member> each : List.of(voters, outgoing, learners)) {
             if (of(each, nodeId) != null) {
@@ -170,7 +172,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
         return null;
     }
 
-    /** True if the node has a voter, or had one before the change that is under way. */
+    /** Returns true if the node hosts a voter, including an outgoing voter of a joint configuration. */
     public boolean votes(int nodeId) {
         return of(voters, nodeId) != null || of(outgoing, nodeId) != null;
     }
@@ -191,7 +193,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
         return members.stream().map(Member::nodeId).toList();
     }
 
-    // --- as bytes, in entries and in the state
+    // --- serialization for log entries and the applied state ---
 
     public byte[] toBytes() {
         int count = voters.size() + outgoing.size() + learners.size();
@@ -203,7 +205,11 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
         return bytes.array();
     }
 
-    /** @throws IllegalArgumentException if it was not made by {@link #toBytes} */
+    /**
+     * Deserializes a membership configuration.
+     *
+     * @throws IllegalArgumentException if the bytes were not produced by {@link #toBytes}
+     */
     public static Members of(byte[] bytes) {
         try {
             ByteBuffer in = ByteBuffer.wrap(bytes);
@@ -212,7 +218,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
                 return members;
             }
         } catch (BufferUnderflowException e) {
-            // It was cut short.
+            // The input is truncated, which is reported below.
         }
         throw new IllegalArgumentException("not the members of a group: " + bytes.length + " bytes");
     }
@@ -225,7 +231,10 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
         return members;
     }
 
-    /** As in {@code 1,2,3}, {@code 1,2,3>1,2,4}, {@code 1,2,3+4}. */
+    /**
+     * Formats the configuration as {@code 1,2,3} (voters), {@code 1,2,3>1,2,4} (old and new voters of a joint
+     * configuration) or {@code 1,2,3+4} (voters and learners).
+     */
     @Override
     public String toString() {
         String after = text(voters) + (learners.isEmpty() ? "" : "+" + text(learners));

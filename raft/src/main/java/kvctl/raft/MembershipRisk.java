@@ -1,13 +1,16 @@
 package kvctl.raft;
 
-/** What a change of members puts at risk, though Raft would make it (HAZARDS M10). */
+/** An availability risk of a membership change that Raft itself would allow (HAZARDS M10). */
 public enum MembershipRisk {
-    /** With fewer than three voters the loss of one stops the group, and it had more. */
+    /** The change reduces the number of voters to fewer than three, so losing one voter makes the group unavailable. */
     FEW,
-    /** None of the voters stays: what is wrong with the new ones is noticed when the old ones are gone. */
+    /**
+     * The change replaces all voters, so a problem with the new ones would be noticed only after the old ones are
+     * removed.
+     */
     ALL_NEW,
-    /** No majority of the new voters answers: the group would stand still until one does. */
+    /** No majority of the new voters is responding, so the group would be unavailable until one does. */
     SILENT,
-    /** A new voter has not caught up: until it has, it is missing in majorities. */
+    /** A new voter has not caught up with the leader's log, and cannot help to commit entries until it has. */
     BEHIND
 }

@@ -3,32 +3,47 @@ package kvctl.raft;
 import java.util.List;
 
 /**
- * What replicas of one group say to each other, named and fielded as in the paper; sender, receiver and group travel
- * beside it. Every message is safe under loss, duplication, delay and reordering (HAZARDS A5).
+ * A Raft RPC request or reply between replicas of one group, with the names and fields used in the paper. The sender,
+ * receiver and group id are transmitted separately. Every message tolerates loss, duplication, delay and reordering
+ * (HAZARDS A5).
  */
 public sealed interface Message {
-    /** Term of the sender; of the would-be term in {@link PreVote} and in a granted {@link PreVoteReply}. */
+    /**
+     * Returns the sender's current term. For a {@link PreVote} or a granted {@link PreVoteReply}, returns the term of
+     * the proposed election instead.
+     */
     long term();
 
-    /** "Would you vote for me in {@code term}?" Changes nobody's term or vote (thesis §9.6). */
+    /**
+     * Asks whether the receiver would vote for the sender in {@code term}, without changing any node's term or vote
+     * (thesis §9.6).
+     */
     record PreVote(long term, int candidateId, long lastLogIndex, long lastLogTerm) implements Message {}
 
-    /** Granted: {@code term} repeats the question's. Refused: {@code term} is the voter's own (HAZARDS R11). */
+    /**
+     * The reply to a {@link PreVote}. If the pre-vote is granted, {@code term} echoes the request's term; otherwise it
+     * is the voter's current term (HAZARDS R11).
+     */
     record PreVoteReply(long term, boolean voteGranted) implements Message {}
 
-    /** {@code transfer}: the leader asked for this election (TimeoutNow), so a live leader is no reason to refuse. */
+    /**
+     * A candidate's request for a vote.
+     *
+     * @param transfer true if the leader triggered this election with TimeoutNow, in which case voters grant votes even
+     *     though the leader is alive
+     */
     record RequestVote(long term, int candidateId, long lastLogIndex, long lastLogTerm, boolean transfer)
             implements Message {}
 
     record RequestVoteReply(long term, boolean voteGranted) implements Message {}
 
     /**
-     * Log replication and heartbeat.
+     * The leader's RPC for log replication, which also serves as the heartbeat.
      *
-     * @param leaderLastIndex last index of the leader's log, so that a forgetful replica knows what it must hold before
-     *     it counts again (HAZARDS D4)
-     * @param round leader-made number of this exchange; replies carry it back and confirm leadership for reads
-     *     that arrived before the round was sent (HAZARDS C2)
+     * @param leaderLastIndex the last index of the leader's log, which tells a recovering replica how far it must catch
+     *     up before it counts toward quorums again (HAZARDS D4)
+     * @param round the leader's heartbeat round number; replies echo it, which confirms leadership for reads that
+     *     arrived before the round started (HAZARDS C2)
      */
     record AppendEntries(
             long term,
@@ -42,14 +57,19 @@ public sealed interface Message {
             implements Message {}
 
     /**
-     * @param success the log matches up to {@code matchIndex} and that is durable
-     * @param matchIndex on success the last index proven equal; otherwise the last index of the follower's log
-     * @param conflictTerm on failure the term of the follower's entry at conflictIndex
-     * @param conflictIndex on failure the highest index where the logs may still be equal: the follower's last entry not
-     *     behind prevLogIndex whose term is at most prevLogTerm (paper §5.3, end; HAZARDS R9)
-     * @param round of the AppendEntries or InstallSnapshot that is answered
-     * @param counts false while the replica is forgetful: it copies, but is no part of any majority (HAZARDS D4)
-     * @param refusesVotesMs it gives no votes for so long after what is answered here, which a lease stands on (HAZARDS C6)
+     * A follower's reply to AppendEntries or to the final chunk of a snapshot.
+     *
+     * @param success true if the follower's log matches the leader's up to {@code matchIndex} and those entries are
+     *     durable
+     * @param matchIndex on success, the last index known to match; otherwise the last index of the follower's log
+     * @param conflictTerm on failure, the term of the follower's entry at {@code conflictIndex}
+     * @param conflictIndex on failure, the highest index at which the logs may still match: the follower's last entry
+     *     at or before {@code prevLogIndex} whose term is at most {@code prevLogTerm} (end of paper §5.3; HAZARDS R9)
+     * @param round the heartbeat round of the AppendEntries or InstallSnapshot being answered
+     * @param countsInQuorum false while the replica is recovering: it replicates entries but does not count toward any
+     *     quorum (HAZARDS D4)
+     * @param voteRefusalMs how long the follower refuses to vote after receiving the request; the leader lease depends
+     *     on this (HAZARDS C6)
      */
     record AppendEntriesReply(
             long term,
@@ -63,11 +83,12 @@ public sealed interface Message {
             implements Message {}
 
     /**
-     * One chunk of a snapshot (paper §7).
+     * The leader's RPC that carries one chunk of a snapshot (paper §7).
      *
-     * @param transferId leader-made number of this transfer; chunks of another one are dropped (HAZARDS S10)
-     * @param offset number of bytes of the snapshot before this chunk
-     * @param done last chunk; {@code digest} is then the CRC32C of all bytes of the snapshot
+     * @param transferId the id that the leader assigned to this transfer; chunks of different transfers are never mixed
+     *     (HAZARDS S10)
+     * @param offset the byte offset of this chunk in the snapshot
+     * @param done true for the last chunk, in which {@code digest} is the CRC32C of the entire snapshot
      */
     record InstallSnapshot(
             long term,
@@ -83,25 +104,31 @@ public sealed interface Message {
             implements Message {}
 
     /**
-     * {@code nextOffset}: first byte the receiver still lacks; 0 asks to begin again. Installed ones answer with
-     * AppendEntriesReply.
+     * Acknowledges a snapshot chunk. Once the whole snapshot is installed, the follower sends an
+     * {@link AppendEntriesReply} instead.
+     *
+     * @param nextOffset the offset of the first byte that the follower still needs; 0 requests a restart of the
+     *     transfer
      */
     record InstallSnapshotReply(long term, long transferId, long nextOffset, long round, boolean counts)
             implements Message {}
 
     /**
-     * "Start an election at once" (thesis §3.10); valid only if the receiver's log ends at {@code lastLogIndex}
-     * (HAZARDS R14).
+     * Tells the target of a leadership transfer to start an election immediately (thesis §3.10). The message is valid
+     * only if the receiver's log ends at {@code lastLogIndex} (HAZARDS R14).
      */
     record TimeoutNow(long term, int leaderId, long lastLogIndex) implements Message {}
 
     /**
-     * A follower's question for a read index (thesis §6.4).
+     * A follower's request to the leader for a read index (thesis §6.4).
      *
-     * @param token names the question; never used again, not after a restart either (HAZARDS C2)
+     * @param token identifies the request; never reused, even after a restart (HAZARDS C2)
      */
     record ReadIndex(long term, long token) implements Message {}
 
-    /** Everything that was acknowledged before the question was first sent is in a state that has applied {@code readIndex}. */
+    /**
+     * The leader's reply to {@link ReadIndex}. A state machine that has applied {@code readIndex} contains every write
+     * that was acknowledged before the request was first sent.
+     */
     record ReadIndexReply(long term, long token, long readIndex) implements Message {}
 }

@@ -9,21 +9,25 @@ import java.util.random.RandomGenerator;
 import kvctl.raft.Ready.Outgoing;
 
 /**
- * All replicas of one node, and the one place that knows the order of effects. The caller's loop is
+ * Drives all Raft replicas of one node (multi-Raft) and is the only class that orders their side effects. Each
+ * iteration of the caller's event loop consists of these calls:
  *
  * <pre>
- *   receive / propose / read ...   everything that has come
- *   prepare(now)                   timers; send what may go before the disk
- *   save()                         one durable commit for all groups
- *   finish(now)                    send what had to wait; apply; answer
+ *   receive / propose / read ...   pass in all queued input
+ *   prepare(now)                   fire timers; send messages that need no disk write
+ *   save()                         write one durable commit for all groups
+ *   finish(now)                    send the remaining messages; apply entries; run callbacks
  * </pre>
  *
- * The order is the table at the top of {@code raft/HAZARDS.md}. The same class runs in production and in the simulator, which may crash the
- * node between any two of these calls. Not thread-safe: one loop owns it (HAZARDS R17). Any exception is fatal for the
- * node (R18, D8).
+ * <p>The table at the top of {@code raft/HAZARDS.md} specifies this order. The same class runs in production and in the
+ * simulator, which may crash the node between any two of these calls. It is not thread-safe: a single event loop owns
+ * it (HAZARDS R17). Any exception is fatal for the node (R18, D8).
  */
 public final class MultiRaft {
-    /** Of all groups together: each keeps in memory what had gathered there when it was opened (HAZARDS A1). */
+    /**
+     * The limit on concurrent outgoing snapshots across all groups. Each one pins the memtable that was current when it
+     * was opened (HAZARDS A1).
+     */
     private static final int MOST_SNAPSHOTS = 4;
 
     private final int nodeId;
@@ -38,12 +42,16 @@ public final class MultiRaft {
         this.outbox = outbox;
     }
 
-    /** Starts this node's replica of a group from what the store holds of it. */
+    /** Starts this node's replica of a group from its persisted state. */
     public void add(int groupId, RaftConfig config, StateMachine machine, RandomGenerator random, long nowMs) {
         add(groupId, config, machine, random, random::nextInt, nowMs);
     }
 
-    /** As above. @param lot may be that of other groups, too */
+    /**
+     * Starts this node's replica of a group from its persisted state, with the given source of election timeouts.
+     *
+     * @param jitter may be shared with other groups
+     */
     public void add(
             int groupId,
             RaftConfig config,
@@ -60,7 +68,10 @@ public final class MultiRaft {
         replicas.put(groupId, new Replica(groupId, config, raft, machine, store, reads));
     }
 
-    /** Ends this node's replica of a group; whoever waits is failed. Between turns only. */
+    /**
+     * Stops this node's replica of a group and fails its pending proposals and reads. Call this only between event-loop
+     * iterations.
+     */
     public void remove(int groupId) {
         Replica replica = replicas.remove(groupId);
         if (replica != null) {
@@ -68,9 +79,12 @@ public final class MultiRaft {
         }
     }
 
-    // --- what has come ---
+    // --- inputs ---
 
-    /** A message for a group that is not here is dropped (HAZARDS M7). */
+    /**
+     * Delivers a Raft message to the local replica of a group, or drops it if this node has no such replica (HAZARDS
+     * M7).
+     */
     public void receive(int groupId, int from, Message message, long nowMs) {
         Replica replica = replicas.get(groupId);
         if (replica != null) {
@@ -78,7 +92,7 @@ public final class MultiRaft {
         }
     }
 
-    /** The waiter hears when the command is applied, or why not. */
+    /** Proposes a command. The callback completes once the command is applied, or fails with the reason. */
     public void propose(int groupId, byte[] command, CompletionCallback waiter) {
         Replica replica = replicas.get(groupId);
         if (replica == null) {
@@ -89,9 +103,10 @@ public final class MultiRaft {
     }
 
     /**
-     * As {@link #propose}, but the waiter hears as soon as the command is on this node's own disk, at the end of the turn. It
-     * is replicated and applied like any other, unless another leader comes that does not have it. A leader that is too new
-     * to know all that was decided before it answers as after {@link #propose}.
+     * Proposes a command like {@link #propose}, but completes the callback as soon as the entry is durable on the
+     * leader, at the end of this iteration. The entry is still replicated and applied normally, but is lost if a
+     * replica without it becomes leader. A new leader that has not yet applied all entries of earlier terms falls back
+     * to the behavior of {@link #propose}.
      */
     public void accept(int groupId, byte[] command, CompletionCallback waiter) {
         Replica replica = replicas.get(groupId);
@@ -102,7 +117,10 @@ public final class MultiRaft {
         }
     }
 
-    /** The waiter hears when the group's state machine may be read for a linearizable answer, or why not. */
+    /**
+     * Requests a linearizable read on the leader. The callback completes once the group's state machine may be read, or
+     * fails with the reason.
+     */
     public void read(int groupId, CompletionCallback waiter) {
         Replica replica = replicas.get(groupId);
         if (replica == null) {
@@ -112,7 +130,10 @@ public final class MultiRaft {
         }
     }
 
-    /** As {@link #read}, but a replica that follows answers, too: it asks its leader how far it must have applied. */
+    /**
+     * Requests a linearizable read like {@link #read}, but also works on a follower, which obtains a read index from
+     * its leader.
+     */
     public void readHere(int groupId, CompletionCallback waiter) {
         Replica replica = replicas.get(groupId);
         if (replica == null) {
@@ -123,29 +144,37 @@ public final class MultiRaft {
     }
 
     /**
-     * As {@link #read}, but nobody is asked: a majority has heard this leader so lately that it can't have voted for another
-     * one, if no clock runs {@value ReadFreshness#CLOCK_DRIFT_PERCENT} % slower than another (HAZARDS C6).
+     * Requests a linearizable read like {@link #read}, but relies on the leader lease instead of contacting followers.
+     * The lease is valid if a majority heard from this leader too recently to have voted for another one. This assumes
+     * that no clock runs more than {@value ReadFreshness#MAX_CLOCK_DRIFT_PERCENT}% slower than another (HAZARDS C6).
      *
-     * @param nowMs read after this request had come, since the process may have stood still in between (HAZARDS C7)
-     * @return false if that is not so: nothing was done
+     * @param nowMs must be read after the request arrived, because the process may have been paused before that
+     *     (HAZARDS C7)
+     * @return false if the lease is not valid or too many reads are pending; the callback is then not used
      */
     public boolean readUnderLease(int groupId, CompletionCallback waiter, long nowMs) {
         Replica replica = replicas.get(groupId);
         return replica != null && replica.reads.underLease(waiter, nowMs);
     }
 
-    /** How current the group's state machine is; null if there is none here. */
+    /** Returns how fresh the group's local state machine is, or null if this node has no replica of the group. */
     public ReadFreshness recency(int groupId, long nowMs) {
         Replica replica = replicas.get(groupId);
         return replica == null ? null : replica.reads.recency(nowMs);
     }
 
-    /** So much time has passed, or may have, that the clock given as {@code nowMs} does not count (HAZARDS C7). */
+    /**
+     * Reports time that has passed, or may have passed, without being counted in {@code nowMs}, such as a process
+     * pause. Leases and data ages include this time (HAZARDS C7).
+     */
     public void skip(long ms) {
         replicas.values().forEach(replica -> replica.raft.skip(ms));
     }
 
-    /** Hands leadership to a follower when that has caught up; given up after an election timeout. No-op on others. */
+    /**
+     * Transfers leadership to a follower once it has caught up. The transfer is aborted after an election timeout. Does
+     * nothing unless this node is the leader.
+     */
     public void transferLeadership(int groupId, int toNodeId, long nowMs) {
         Replica replica = replicas.get(groupId);
         if (replica != null) {
@@ -154,10 +183,10 @@ public final class MultiRaft {
     }
 
     /**
-     * Has a follower stand for election as if its leader had handed over to it. That leader may still trust its lease, so this is a
-     * fault like a clock that jumps (HAZARDS C6).
+     * Forces a follower to start an election as if it had received TimeoutNow from its leader. That leader may still
+     * rely on its lease, so this is a fault comparable to a clock jump (HAZARDS C6).
      *
-     * @return false if the replica is no follower that may lead
+     * @return false if the replica is not a follower that is eligible to become leader
      */
     public boolean campaign(int groupId, long nowMs) {
         Raft raft = replicas.get(groupId).raft;
@@ -166,7 +195,10 @@ public final class MultiRaft {
         return raft.currentTerm() > term;
     }
 
-    /** A leader has committed entries since it last sent anything; its followers would hear of them with the next heartbeat. */
+    /**
+     * Returns true if a leader on this node has committed entries since it last sent a message. Its followers would
+     * learn of those commits only from the next heartbeat.
+     */
     public boolean hasUntoldCommits() {
         for (Replica replica : replicas.values()) {
             if (replica.hasUntoldCommits()) {
@@ -176,7 +208,7 @@ public final class MultiRaft {
         return false;
     }
 
-    /** Has those leaders send their next heartbeat in this turn. */
+    /** Makes every leader with unannounced commits send its next heartbeat in the current event-loop iteration. */
     public void tellCommits(long nowMs) {
         for (Replica replica : replicas.values()) {
             if (replica.hasUntoldCommits()) {
@@ -185,18 +217,20 @@ public final class MultiRaft {
         }
     }
 
-    // --- members ---
+    // --- membership changes ---
 
     /**
-     * Changes the members of a group. They are in force at once, in every log that holds the entry which names them;
-     * if the voters change, together with the voters before, until the leader ends that by itself (paper §6). {@link
-     * RaftStatus#members} shows it.
+     * Changes the membership of a group. The new configuration takes effect on each replica as soon as its entry is
+     * appended. If the voters change, the group first enters joint consensus, which the leader then leaves
+     * automatically (paper §6). {@link RaftStatus#members} shows the progress.
      *
-     * <p>The waiter hears when the change is committed. It fails as too busy while another change is under way, and
-     * if a learner that is to vote has not heard yet that it is a member.
+     * <p>The callback completes when the change is committed. It fails with {@code TOO_BUSY} while another change is in
+     * progress, or if a learner to be promoted does not know yet that it is a member.
      *
-     * @param change makes the next members out of those in force, as in {@code members -> members.removing(3)}
-     * @throws IllegalArgumentException if that can't be done to them; the message says why
+     * @param change computes the new configuration from the current one, for example
+     *     {@code members -> members.withoutMember(3)}
+     * @throws IllegalArgumentException if the change is not valid for the current configuration; the message gives the
+     *     reason
      */
     public void change(int groupId, UnaryOperator<Members> change, CompletionCallback waiter, long nowMs) {
         Replica replica = replicas.get(groupId);
@@ -207,15 +241,18 @@ public final class MultiRaft {
         }
     }
 
-    /** What {@link #change} would put at risk, for a person to decide. Empty unless this node leads the group. */
+    /**
+     * Returns the availability risks of passing {@code change} to {@link #changeMembers}, so that the caller can decide
+     * whether to proceed. The result is empty unless this node is the group's leader.
+     */
     public Set<MembershipRisk> risks(int groupId, UnaryOperator<Members> change, long nowMs) {
         Replica replica = replicas.get(groupId);
         return replica == null ? Set.of() : replica.risks(change, nowMs);
     }
 
-    // --- the turn ---
+    // --- event-loop iteration ---
 
-    /** Fires timers and sends what promises nothing that is not durable yet. */
+    /** Fires due timers and sends the messages that do not depend on unsaved state. */
     public void prepare(long nowMs) {
         saves.clear();
         for (Replica replica : replicas.values()) {
@@ -239,7 +276,7 @@ public final class MultiRaft {
         return replicas.values().stream().mapToLong(Replica::snapshotsSent).sum() >= MOST_SNAPSHOTS;
     }
 
-    /** True if {@link #save} will write. */
+    /** Returns true if {@link #save} will write to disk in this iteration. */
     public boolean hasSaves() {
         boolean hasSaves = !saves.isEmpty();
         for (Replica replica : replicas.values()) {
@@ -248,14 +285,14 @@ public final class MultiRaft {
         return hasSaves;
     }
 
-    /** Makes everything durable that the rest of this turn stands on. */
+    /** Persists the hard state, log entries and snapshots of all groups that the rest of this iteration depends on. */
     public void save() {
         if (hasSaves()) {
             store.save(saves);
         }
     }
 
-    /** Sends what had to wait for the disk, applies what is committed, answers who waits. */
+    /** Sends the messages that had to wait for the disk write, applies committed entries and completes callbacks. */
     public void finish(long nowMs) {
         for (Replica replica : replicas.values()) {
             if (replica.ready.save() != null && replica.ready.save().install() != null) {
@@ -267,7 +304,9 @@ public final class MultiRaft {
                 replica.recovering = false;
                 replica.raft.standing.countAgain();
             } else if (replica.raft.hasCaughtUp()) {
-                replica.recovering = true; // Or it would be forgetful again after a crash, maybe beside another one.
+                // Persist the end of recovery first. Otherwise a crash would put the replica back into recovery,
+                // possibly at the same time as another replica.
+                replica.recovering = true;
                 store.recovered(replica.groupId);
             }
         }
@@ -300,7 +339,7 @@ public final class MultiRaft {
         }
     }
 
-    /** When to run the next turn if nothing comes; may be in the past. */
+    /** Returns the time at which the next event-loop iteration must run if no input arrives. It may be in the past. */
     public long nextDeadlineMs() {
         long deadlineMs = Long.MAX_VALUE;
         for (Replica replica : replicas.values()) {
@@ -312,45 +351,54 @@ public final class MultiRaft {
         return deadlineMs;
     }
 
-    /** Gives up every snapshot of which only a part has come; its leader is asked to begin again. Between turns only. */
+    /**
+     * Discards all partially received snapshots, whose leaders will be asked to restart the transfers. Call this only
+     * between event-loop iterations.
+     */
     public void dropReceived() {
         replicas.values().forEach(Replica::dropReceived);
     }
 
-    /** Fails everybody who waits; no answer is given afterwards (HAZARDS A9). */
+    /** Fails all pending proposals and reads. No callback is invoked afterwards (HAZARDS A9). */
     public void stop() {
         replicas.values().forEach(Replica::stop);
     }
 
-    /** Ids of the groups with a replica here, in order. */
+    /** Returns the ids of the groups that have a replica on this node, in ascending order. */
     public List<Integer> groups() {
         return List.copyOf(replicas.keySet());
     }
 
-    /** The node that leads the group as far as this replica knows; 0 if unknown or not here. */
+    /**
+     * Returns the node id of the group's leader, or 0 if the leader is unknown or this node has no replica of the
+     * group.
+     */
     public int leaderId(int groupId) {
         Replica replica = replicas.get(groupId);
         return replica == null ? HardState.NOBODY : replica.raft.leaderId();
     }
 
-    /** This node leads the group and has applied an entry of its own term, so also all that earlier leaders have left. */
+    /**
+     * Returns true if this node is the group's leader and has applied an entry of its own term, and therefore all
+     * entries from earlier terms.
+     */
     public boolean isSettled(int groupId) {
         Replica replica = replicas.get(groupId);
         return replica != null && replica.isSettled();
     }
 
-    /** The last stretches of the replica's log that have one term each, the oldest first. */
+    /** Returns the last {@code maxCount} runs of consecutive same-term entries in the group's log, oldest first. */
     public List<RaftStatus.Stretch> stretches(int groupId, int most) {
         return replicas.get(groupId).raft.log.stretches(most);
     }
 
-    /** The last entries of the replica's log, the oldest first. */
+    /** Returns the last {@code maxCount} entries of the group's log, oldest first. */
     public List<Entry> lastEntries(int groupId, int most) {
         RaftLog log = replicas.get(groupId).raft.log;
         return log.slice(Math.max(log.firstIndex(), log.lastIndex() - most + 1), log.lastIndex(), Long.MAX_VALUE);
     }
 
-    /** A copy of the replica's state. */
+    /** Returns a copy of the current Raft state of the group's local replica. */
     public RaftStatus status(int groupId) {
         return replicas.get(groupId).status();
     }

@@ -1,6 +1,9 @@
 package kvctl.raft;
 
-/** Where messages to other nodes go. Never blocks; what can't be sent is dropped, Raft sends again. */
+/**
+ * Sends Raft messages to other nodes. Implementations never block; they drop messages that cannot be sent, because Raft
+ * retransmits.
+ */
 public interface Outbox {
     void send(int groupId, int to, Message message);
 }

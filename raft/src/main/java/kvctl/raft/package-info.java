@@ -1,5 +1,6 @@
 /**
- * One replica of one Raft group as a pure state machine: it is stepped with messages and time, and returns what
- * must be saved, sent and applied. It starts no thread and reads no clock, socket or disk.
+ * The Raft consensus algorithm as a pure state machine. Each replica of a Raft group is driven by messages and the
+ * current time, and returns what must be persisted, sent and applied. This package starts no threads and accesses no
+ * clock, socket or disk.
  */
 package kvctl.raft;
