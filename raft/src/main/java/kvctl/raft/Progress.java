@@ -2,15 +2,20 @@ package kvctl.raft;
 
 import java.util.ArrayDeque;
 
-/** What a leader knows of one follower (paper, Figure 2: nextIndex, matchIndex). Exists only while it leads. */
+/**
+ * The leader's view of one follower's replication progress (paper, Figure 2: nextIndex, matchIndex). It exists only
+ * while the replica is the leader.
+ */
 final class Progress {
-    /** How the follower is sent entries. */
+    /** How the leader replicates its log to the follower. */
     enum Mode {
-        /** Where its log matches is unknown: one message at a time. */
+        /** The point where the follower's log matches is unknown, so the leader sends one message at a time. */
         PROBE,
-        /** It matches: messages are sent without waiting for answers. */
+        /** The follower's log matches, so the leader pipelines messages without waiting for replies. */
         REPLICATE,
-        /** The entries it needs are dropped: it gets a snapshot, a chunk at a time. */
+        /**
+         * The entries that the follower needs have been compacted, so the leader sends a snapshot, one chunk at a time.
+         */
         SNAPSHOT
     }
 
@@ -22,29 +27,52 @@ final class Progress {
     Mode mode = Mode.PROBE;
     long nextIndex;
     long matchIndex;
-    /** Round of the newest message that proved a match: what a later one says of less is news (HAZARDS S7). */
+    /**
+     * The latest heartbeat round in which the follower confirmed a log match. A shorter log reported in a later round
+     * means that the follower has lost entries, not that the reply is stale (HAZARDS S7).
+     */
     long matchedRound;
-    /** Round of the newest answer; a quorum of these confirms leadership (HAZARDS C2). */
+    /**
+     * The latest heartbeat round that the follower has acknowledged. A quorum of these confirms leadership (HAZARDS
+     * C2).
+     */
     long ackedRound;
-    /** See {@link Message.AppendEntriesReply}; 0 until it has told. */
+    /**
+     * How long the follower refuses to vote after hearing from the leader, or 0 until its first
+     * {@link Message.AppendEntriesReply}.
+     */
     long refusesVotesMs;
-    /** When the follower last answered in this term. */
+    /** The time of the follower's last reply in this term. */
     long lastContactMs;
-    /** A probe or chunk is on its way; the next goes when it is answered, or a later message is. */
+    /**
+     * True while a probe or snapshot chunk is in flight. The next one is sent once the follower replies to it or to a
+     * later message.
+     */
     boolean waiting;
-    /** False while the follower is forgetful (HAZARDS D4). */
+    /**
+     * False while the follower reports that it must not count toward quorums, for example because it is recovering
+     * (HAZARDS D4).
+     */
     boolean counts = true;
-    /** A follower that lost what it had acknowledged counts again from this match on (HAZARDS S7). */
+    /**
+     * The match index that a follower that lost acknowledged entries must reach before it counts toward quorums again
+     * (HAZARDS S7).
+     */
     long countsFromIndex;
-    /** The snapshot transfer under way, 0 if none, and the first byte the follower lacks. */
+    /**
+     * The id of the snapshot transfer in progress, or 0 if there is none. {@link #transferOffset} is the first byte
+     * that the follower still needs.
+     */
     long transferId;
 
     long transferOffset;
-    /** Last index that the snapshot holds; beyond reach until it is opened. */
+    /**
+     * The last log index included in the snapshot being sent, or {@link Long#MAX_VALUE} until the snapshot is opened.
+     */
     long snapshotIndex;
 
     private long chunkSentMs;
-    /** Round that the last probe or chunk carried. */
+    /** The heartbeat round in which the last probe or snapshot chunk was sent. */
     long askedRound;
 
     Progress(int nodeId, long nextIndex, long nowMs) {
@@ -53,22 +81,28 @@ final class Progress {
         this.lastContactMs = nowMs;
     }
 
-    /** False for a follower that is, or was caught, forgetful: it is part of no majority until it has caught up. */
+    /**
+     * Returns false if the follower is recovering or was found to have lost entries. It then counts toward no quorum
+     * until it has caught up.
+     */
     boolean countsInQuorums() {
         return counts && matchIndex >= countsFromIndex;
     }
 
-    /** True if the follower counts and answered within an election timeout. */
+    /** Returns true if the follower counts toward quorums and has replied within an election timeout. */
     boolean hears(long nowMs, RaftConfig config) {
         return countsInQuorums() && answers(nowMs, config);
     }
 
-    /** The index that counts towards a majority. */
+    /** Returns the follower's match index for commit decisions, which is 0 while it does not count toward quorums. */
     long countedMatch() {
         return countsInQuorums() ? matchIndex : 0;
     }
 
-    /** The follower says that it lacks what it had acknowledged: nothing that it said before holds (HAZARDS S7). */
+    /**
+     * Resets the match index after the follower reports that it lost acknowledged entries, and excludes it from quorums
+     * until it reaches {@code leaderLastIndex} (HAZARDS S7).
+     */
     void forgot(long leaderLastIndex) {
         matchIndex = 0;
         countsFromIndex = leaderLastIndex;
@@ -84,7 +118,10 @@ final class Progress {
         inflightBytes += bytes;
     }
 
-    /** The follower's log is proven equal up to {@code index}. */
+    /**
+     * Records that the follower's log matches the leader's up to {@code index}, and frees the in-flight window up to
+     * there.
+     */
     void matched(long index) {
         matchIndex = Math.max(matchIndex, index);
         nextIndex = Math.max(nextIndex, matchIndex + 1);
@@ -108,12 +145,15 @@ final class Progress {
         transferId = newTransferId;
     }
 
-    /** The follower is there, and asked for a chunk or has been silent about one for long. */
+    /**
+     * Returns true if the follower is responsive and has either requested the next snapshot chunk or left the last one
+     * unacknowledged for an election timeout.
+     */
     boolean chunkIsDue(long nowMs, RaftConfig config) {
         return answers(nowMs, config) && (!waiting || nowMs - chunkSentMs >= config.electionTimeoutMinMs());
     }
 
-    /** True if the follower answered within an election timeout. */
+    /** Returns true if the follower has replied within an election timeout. */
     boolean answers(long nowMs, RaftConfig config) {
         return nowMs - lastContactMs < config.electionTimeoutMaxMs();
     }

@@ -7,35 +7,38 @@ import java.util.function.IntPredicate;
 import java.util.function.IntToLongFunction;
 
 /**
- * Majorities of a set of voters, as a value; with two sets every question needs a majority of both (joint consensus,
- * paper §6).
+ * Computes majorities over an immutable set of voters. During joint consensus there are two sets, and every decision
+ * requires a majority of each (paper §6).
  *
- * @param voters the (new) configuration
- * @param outgoing the old configuration while a change is under way, else empty
+ * @param voters the node ids of the current voters; during joint consensus, the new voters
+ * @param outgoing the node ids of the old voters during joint consensus, otherwise empty
  */
 record Quorum(List<Integer> voters, List<Integer> outgoing) {
     static Quorum of(List<Integer> voters) {
         return new Quorum(List.copyOf(voters), List.of());
     }
 
-    /** All who are asked, in order. */
+    /** Returns the node ids of all new and outgoing voters in ascending order. */
     TreeSet<Integer> nodeIds() {
         TreeSet<Integer> nodeIds = new TreeSet<>(voters);
         nodeIds.addAll(outgoing);
         return nodeIds;
     }
 
-    /** True if those for whom {@code yes} holds are a quorum. */
+    /** Returns true if the voters that match {@code agrees} form a quorum. */
     boolean reached(IntPredicate yes) {
         return majority(voters, yes) && (outgoing.isEmpty() || majority(outgoing, yes));
     }
 
-    /** True if so many said no that no quorum can be reached any more. */
+    /** Returns true if the voters that do not match {@code rejects} are too few to form a quorum. */
     boolean lost(IntPredicate no) {
         return !reached(nodeId -> !no.test(nodeId));
     }
 
-    /** The highest value that a quorum has reached, such as the index that is replicated on a majority. */
+    /**
+     * Returns the highest value that a quorum of voters has reached, such as the highest log index replicated on a
+     * majority.
+     */
     long reachedValue(IntToLongFunction value) {
         long reached = majorityValue(voters, value);
         return outgoing.isEmpty() ? reached : Math.min(reached, majorityValue(outgoing, value));

@@ -17,52 +17,60 @@ import kvctl.raft.Ready.ChunkWanted;
 import kvctl.raft.Ready.Outgoing;
 
 /**
- * One replica of one group: the algorithm of the Raft paper's Figure 2, as a state machine that calls nobody. Inputs are
- * messages, proposals, reads and the time; what is to be sent, saved and applied is taken by {@link MultiRaft}. Time and
- * randomness are arguments, so the same class runs in production and in the simulator. Not thread-safe.
+ * The Raft algorithm (paper, Figure 2) for one replica of one group, implemented as a state machine without I/O or
+ * callbacks. Its inputs are messages, proposals, reads and the current time. {@link MultiRaft} collects what must be
+ * sent, persisted and applied. Time and randomness are passed in, so the same class runs in production and in the
+ * simulator. It is not thread-safe.
  *
- * <p>Beyond Figure 2: PreVote and CheckQuorum (thesis §9.6, §6.2), ReadIndex (§6.4), leadership transfer (§3.10), a no-op
- * at the start of a term (§6.4), pipelining (§10.2), snapshots (paper §7), and a forgetful mode for a replica whose disk
- * is older than its promises (HAZARDS D4).
+ * <p>In addition to Figure 2, it implements PreVote and CheckQuorum (thesis §9.6, §6.2), ReadIndex (§6.4), leadership
+ * transfer (§3.10), a no-op entry at the start of each term (§6.4), pipelining (§10.2), snapshots (paper §7), and a
+ * recovering mode for a replica whose disk has lost data that it had acknowledged (HAZARDS D4).
  */
 final class Raft {
     private final int groupId;
     private final RaftConfig config;
     private final ElectionTimer election;
 
-    // Persistent state (Figure 2): saved before anything that depends on it leaves.
+    // Persistent state (Figure 2). It is saved before any message that depends on it is sent.
     private long currentTerm;
     private int votedFor;
     final RaftLog log;
 
-    // Volatile state.
+    // Volatile state (Figure 2).
     private long commitIndex;
     private Role role = Role.FOLLOWER;
     private int leaderId = HardState.NOBODY;
-    /** Until then votes are refused, so that a live leader stays, and may count on it (HAZARDS R10, C6). */
+    /**
+     * The time until which this replica refuses to vote, so that a live leader is not deposed and can rely on its lease
+     * (HAZARDS R10, C6).
+     */
     private long votesFromMs;
 
     private long heardMs = ReadFreshness.NEVER;
     private long skippedMs;
 
-    /** Only while a candidate. */
+    /** The votes received in the current election. Null unless this replica is a candidate or pre-candidate. */
     private VoteTally ballot;
-    /** Only while the leader. */
+    /** The leader's volatile state. Null unless this replica is the leader. */
     private LeaderState leadership;
 
     final VoterEligibility standing;
-    /** Up to where the log was proven equal to that of this term's leader. */
+    /** The index up to which the local log is known to match the log of the current term's leader. */
     private long provenIndex;
-    /** What its leader has committed; ahead of commitIndex while the log lacks it. */
+    /**
+     * The commit index last reported by the leader. It exceeds {@link #commitIndex} while the local log is missing
+     * committed entries.
+     */
     private long leaderCommit;
 
-    // What the next Ready takes.
+    // State from which the next Ready is built.
     private HardState savedHardState;
     private Store.LogStart newLogStart;
     private StateMachine.Sink install;
     private List<Outgoing> late = new ArrayList<>();
 
-    // What Reads takes: those whose round was confirmed, and those that ended with leadership.
+    // Completed reads for ReadCoordinator to drain: those confirmed by a heartbeat round, and those that failed because
+    // leadership was lost.
     final List<LeaderState.Read> confirmedReads = new ArrayList<>();
     final List<CompletionCallback> failedReads = new ArrayList<>();
 
@@ -70,8 +78,9 @@ final class Raft {
         this.groupId = groupId;
         this.config = config;
         this.election = new ElectionTimer(config, lot);
-        // A forgetful replica begins a term of its own, and so hears only leaders of later terms: they hold all that it
-        // can have acknowledged. An old message of this term's leader would tell it of a log that was still shorter.
+        // A recovering replica increments its term so that it accepts only leaders of later terms, whose logs contain
+        // everything that it may have acknowledged. A delayed message from the old term's leader could report a shorter
+        // log.
         this.currentTerm = restored.hardState().currentTerm() + (restored.forgetful() ? 1 : 0);
         this.votedFor =
                 restored.forgetful() ? HardState.NOBODY : restored.hardState().votedFor();
@@ -84,7 +93,8 @@ final class Raft {
                 lastApplied >= log.start().index(), "state covers the dropped log", lastApplied, log.firstIndex());
         Invariant.check(lastApplied <= log.lastIndex(), "state is not ahead of the log", lastApplied, log.lastIndex());
         this.commitIndex = Math.max(lastApplied, Math.min(restored.committed(), log.lastIndex()));
-        // It may have heard a leader just before it was started, unless it had no term yet.
+        // The replica may have heard from a leader just before it restarted, so it refuses to vote at first, unless it
+        // is still in term 0.
         this.votesFromMs = savedHardState.currentTerm() == 0 ? nowMs : nowMs + config.electionTimeoutMinMs();
         resetElectionTimer(nowMs);
     }
@@ -97,7 +107,8 @@ final class Raft {
             return;
         }
         if (message instanceof RequestVote request && !request.transfer() && hearsLeader(nowMs)) {
-            return; // A live leader is not deposed; not even the term is taken over (thesis §4.2.3, HAZARDS R10).
+            // Do not depose a live leader, and do not adopt the candidate's term either (thesis §4.2.3, HAZARDS R10).
+            return;
         }
         boolean termIsReal = !(message instanceof PreVoteReply reply && reply.voteGranted());
         if (message.term() > currentTerm && termIsReal) {
@@ -122,7 +133,7 @@ final class Raft {
         }
     }
 
-    /** Fires the timers that are due. */
+    /** Fires the timers that are due: the election timeout on a follower or candidate, and CheckQuorum on a leader. */
     void tick(long nowMs) {
         if (role == Role.LEADER) {
             if (!leadership.hearsQuorum(nowMs) || leadership.hasLeft(nowMs)) {
@@ -140,12 +151,15 @@ final class Raft {
         }
     }
 
-    /** When {@link #tick} has something to do next. */
+    /** Returns the time of the next heartbeat on a leader, or the election deadline otherwise. */
     long nextDeadlineMs() {
         return role == Role.LEADER ? leadership.heartbeatDueMs : election.deadlineMs();
     }
 
-    /** Appends a command to the leader's log. The caller has asked {@link #refusal} before. */
+    /**
+     * Appends a command to the leader's log and returns its index. The caller must have called {@link #checkProposal}
+     * first.
+     */
     long propose(byte[] command) {
         Entry entry = Entry.command(log.lastIndex() + 1, currentTerm, command);
         log.append(entry);
@@ -153,7 +167,7 @@ final class Raft {
         return entry.index();
     }
 
-    /** Why a proposal of so many bytes can't be taken now, or null. */
+    /** Returns the reason why a proposal of the given size must be rejected now, or null if it can be accepted. */
     CompletionCallback.Failure refusal(int bytes) {
         if (role != Role.LEADER) {
             return CompletionCallback.Failure.NOT_LEADER;
@@ -161,14 +175,17 @@ final class Raft {
         return leadership.busy(bytes) ? CompletionCallback.Failure.TOO_BUSY : null;
     }
 
-    /** Hands leadership over, if this replica leads and the target is a follower of it; gives up after an election timeout. */
+    /**
+     * Starts a leadership transfer if this replica is the leader and the target is another voter. The transfer is
+     * aborted after an election timeout.
+     */
     void transferLeadership(int toNodeId, long nowMs) {
         if (role == Role.LEADER) {
             leadership.transfer(toNodeId, nowMs);
         }
     }
 
-    // --- members (paper §6, thesis §4) ---
+    // --- membership (paper §6, thesis §4) ---
 
     MemberHistory configurations() {
         return log.configurations();
@@ -178,7 +195,10 @@ final class Raft {
         return log.members().quorum();
     }
 
-    /** While a snapshot is on its way to the disk, it is not known who the members are. */
+    /**
+     * Returns true if this replica may start an election. It may not while a received snapshot is waiting to be saved,
+     * because the membership is unknown until then.
+     */
     private boolean mayLead() {
         return install == null && standing.mayLead(commitIndex);
     }
@@ -269,7 +289,7 @@ final class Raft {
         return role == Role.LEADER || nowMs < votesFromMs;
     }
 
-    // --- roles ---
+    // --- role transitions ---
 
     private void becomeFollower(long term, long nowMs) {
         Invariant.check(term >= currentTerm, "currentTerm never falls", term, currentTerm);
@@ -341,7 +361,10 @@ final class Raft {
         acknowledge(from, append.round());
     }
 
-    /** Round 0: if it leads the newer term, too, a late message of its old one must confirm no round (HAZARDS C2). */
+    /**
+     * Rejects a message from the leader of an older term. The reply carries heartbeat round 0, so that it cannot
+     * confirm a round if the same node also leads the newer term (HAZARDS C2).
+     */
     private void refuseOldLeader(int from) {
         answer(from, false, log.lastIndex(), 0, 0, 0);
     }
@@ -360,7 +383,9 @@ final class Raft {
             becomeFollower(currentTerm, nowMs);
         }
         if (leaderId != leader) {
-            election.drawAnew(); // Or those who wait longest would be left when the others have led.
+            // Pick a new random timeout. Otherwise only replicas with long timeouts would remain once the others have
+            // been leader.
+            election.drawAnew();
         }
         leaderId = leader;
         votesFromMs = nowMs + config.electionTimeoutMinMs();
@@ -368,7 +393,10 @@ final class Raft {
         resetElectionTimer(nowMs);
     }
 
-    /** Acknowledges all that is proven. Acknowledgements of one turn are one message: the last says it all. */
+    /**
+     * Queues a successful AppendEntries reply for all entries known to match. Consecutive acknowledgements in one
+     * event-loop iteration are merged into one message, because the last one covers the earlier ones.
+     */
     private void acknowledge(int to, long round) {
         long newestRound = round;
         if (!late.isEmpty()) {
@@ -385,9 +413,10 @@ final class Raft {
     }
 
     /**
-     * A chunk of a snapshot has come.
+     * Processes the term and leader of a received snapshot chunk, and decides whether the chunk is needed.
      *
-     * @return true if it is to be taken into the transfer; otherwise it is answered, or too old to be
+     * @return true if the caller should add the chunk to the incoming snapshot; false if it has already been answered
+     *     or must be ignored
      */
     boolean acceptsChunk(int from, InstallSnapshot chunk, long nowMs) {
         if (chunk.term() > currentTerm) {
@@ -402,7 +431,8 @@ final class Raft {
         }
         hearLeader(chunk.leaderId(), nowMs);
         if (chunk.lastIncludedIndex() <= commitIndex || install != null) {
-            // Older than what is committed here: nothing to do, but it is success (HAZARDS S4).
+            // The snapshot is already covered by the commit index, or another one is being installed. Skip it, but
+            // reply with success (HAZARDS S4).
             provenIndex = Math.max(provenIndex, Math.min(chunk.lastIncludedIndex(), commitIndex));
             acknowledge(from, chunk.round());
             return false;
@@ -416,7 +446,10 @@ final class Raft {
                 to, new InstallSnapshotReply(currentTerm, chunk.transferId(), nextOffset, chunk.round(), counts)));
     }
 
-    /** A whole snapshot was received: it becomes the state and the start of the log with this turn's save. */
+    /**
+     * Installs a completely received snapshot. It replaces the state machine's state and becomes the start of the log
+     * when this event-loop iteration saves.
+     */
     void installSnapshot(int from, InstallSnapshot last, StateMachine.Sink sink) {
         newLogStart = new Store.LogStart(last.lastIncludedIndex(), last.lastIncludedTerm());
         install = sink;
@@ -459,9 +492,11 @@ final class Raft {
         }
     }
 
-    // --- what the turn takes ---
+    // --- outputs of an event-loop iteration ---
 
-    /** Everything to be sent and saved now; the turn saves, then calls {@link #saved}. */
+    /**
+     * Collects everything that must be sent and persisted now. The caller persists it and then calls {@link #onSaved}.
+     */
     Ready ready(long nowMs) {
         List<Outgoing> early = new ArrayList<>();
         List<ChunkWanted> chunks = new ArrayList<>();
@@ -485,7 +520,7 @@ final class Raft {
         return ready;
     }
 
-    /** The save of the last Ready is durable. */
+    /** Records that the state in the last {@link Ready} is now durable. */
     void saved() {
         log.saved();
         savedHardState = new HardState(currentTerm, votedFor);
@@ -504,13 +539,16 @@ final class Raft {
         return lastApplied < Math.min(commitIndex, log.savedIndex());
     }
 
-    /** Committed entries behind {@code lastApplied} that are saved here, in bounded portions (HAZARDS R5, A1). */
+    /**
+     * Returns the next batch of entries after {@code lastApplied} that are both committed and durable locally. The
+     * batch size is bounded (HAZARDS R5, A1).
+     */
     List<Entry> committed(long lastApplied) {
         long to = Math.min(commitIndex, log.savedIndex());
         return log.slice(lastApplied + 1, to, config.limits().applyBytes());
     }
 
-    /** Drops the prefix of the log that the applied state holds, if it has grown over its limit. */
+    /** Discards a prefix of applied entries if the log has grown beyond its limits. */
     void compact(long lastApplied) {
         long upTo = newLogStart == null
                 ? log.compactableUpTo(lastApplied, config.limits())
@@ -521,12 +559,12 @@ final class Raft {
         }
     }
 
-    /** True if another turn has something to do without new input. */
+    /** Returns true if there is work for another event-loop iteration even without new input. */
     boolean hasMore(long lastApplied) {
         return leads() && leadership.hasMore(commitIndex) || newLogStart != null || hasCommitted(lastApplied);
     }
 
-    // --- real time, for leases and ages; timers go by nowMs, which may leave some out (HAZARDS C7, C9) ---
+    // --- real time for leases and data ages; timers use nowMs, which may exclude process pauses (HAZARDS C7, C9) ---
 
     void skip(long ms) {
         skippedMs += ms;
@@ -536,14 +574,17 @@ final class Raft {
         return nowMs + skippedMs;
     }
 
-    /** When the leader, or as one a majority, was heard last, in real time; {@link ReadFreshness#NEVER} if it was not. */
+    /**
+     * Returns the real time at which this replica last heard from a leader or, as the leader, was last confirmed by a
+     * quorum. Returns {@link ReadFreshness#NEVER} if neither has happened.
+     */
     long heardMs() {
         return heardMs;
     }
 
-    // --- its state ---
+    // --- accessors ---
 
-    /** Null unless this replica leads. */
+    /** Returns the leader's volatile state, or null if this replica is not the leader. */
     LeaderState leadership() {
         return leadership;
     }

@@ -3,16 +3,17 @@ package kvctl.raft;
 import java.util.List;
 
 /**
- * Settings of one replica. Times in ms of the clock that is passed as {@code nowMs}.
+ * The settings of one Raft replica. Times are in milliseconds on the clock that is passed as {@code nowMs}.
  *
- * @param nodeId this replica's node, from 1
- * @param voters nodes that began the group; a replica that joined it later, or has applied an entry, knows its
- *     members by itself
- * @param heartbeatMs longest silence of a leader
- * @param electionTimeoutMinMs a follower that heard its leader within this time refuses votes (HAZARDS R10)
- * @param electionTimeoutMaxMs upper end (exclusive) of the randomised election timeout; a leader that has not heard a
- *     majority for this long steps down
- * @param limits on queues, batches and the log
+ * @param nodeId the id of this replica's node, starting at 1
+ * @param voters the group's initial voters; ignored by a replica that joined later or has applied an entry, which takes
+ *     the membership from its log and state
+ * @param heartbeatMs the interval between the leader's heartbeats
+ * @param electionTimeoutMinMs the lower bound of the randomized election timeout; a follower that has heard from its
+ *     leader within this time refuses to vote (HAZARDS R10)
+ * @param electionTimeoutMaxMs the exclusive upper bound of the randomized election timeout; a leader that has not heard
+ *     from a majority for this long steps down
+ * @param limits the limits on queues, batches and the log
  */
 public record RaftConfig(
         int nodeId,
@@ -39,18 +40,20 @@ public record RaftConfig(
     }
 
     /**
-     * Bounds on everything (HAZARDS A1). Sizes in bytes count {@link Entry#sizeBytes()}.
+     * The limits on a replica's queues, batches and log (HAZARDS A1). Entry sizes are measured with
+     * {@link Entry#sizeBytes()}.
      *
-     * @param messageBytes most entry bytes in one AppendEntries; one larger entry still goes alone
-     * @param inflightMessages AppendEntries sent to a follower and not answered yet
-     * @param inflightBytes entry bytes in them
-     * @param uncommittedBytes entries a leader holds uncommitted before it refuses proposals
-     * @param waitingReads reads that wait for their round before more are refused
-     * @param applyBytes entries applied per turn; the rest waits for the next
-     * @param snapshotEntries applied entries in the log before its prefix is dropped
-     * @param snapshotBytes the same in bytes (HAZARDS S12)
-     * @param keptEntries applied entries that stay in the log for followers a little behind
-     * @param chunkBytes of a snapshot in one message
+     * @param maxMessageBytes the maximum size of the entries in one AppendEntries; a larger entry is sent on its own
+     * @param maxInflightMessages the maximum number of unacknowledged AppendEntries messages per follower
+     * @param maxInflightBytes the maximum total size of the entries in those messages
+     * @param maxUncommittedBytes the size of uncommitted entries above which the leader rejects proposals
+     * @param maxPendingReads the number of pending reads at which further reads are rejected
+     * @param maxApplyBytes the maximum size of the entries applied in one event-loop iteration; the rest wait for the
+     *     next one
+     * @param snapshotEntries the number of applied entries above which the log is compacted
+     * @param snapshotBytes the log size above which the log is compacted (HAZARDS S12)
+     * @param retainedEntries the number of applied entries that compaction retains for slightly lagging followers
+     * @param chunkBytes the size of the snapshot chunk in one message
      */
     public record Limits(
             int messageBytes,
@@ -71,7 +74,7 @@ public record RaftConfig(
             Invariant.check(inflightMessages > 0 && chunkBytes > 0, "limits leave room for progress");
         }
 
-        /** The same with other thresholds for dropping the log's prefix. */
+        /** Returns a copy of these limits with different log compaction thresholds. */
         public Limits withSnapshots(int entries, long bytes, int kept) {
             return new Limits(
                     messageBytes,

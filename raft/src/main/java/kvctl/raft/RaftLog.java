@@ -5,8 +5,8 @@ import java.util.LinkedList;
 import java.util.List;
 
 /**
- * The log since the last dropped prefix, in memory. Knows which part is saved; the rest is the next
- * {@link Store.Save}'s. Invariant: {@code start.index <= savedIndex <= lastIndex}.
+ * The in-memory Raft log, holding all entries since the last compaction. It tracks which entries are durable; the
+ * others go into the next {@link Store.Save}. Invariant: {@code start.index <= savedIndex <= lastIndex}.
  */
 final class RaftLog {
     private Store.LogStart start;
@@ -15,10 +15,17 @@ final class RaftLog {
     private long savedIndex;
     private long bytes;
 
-    /** Up to here entries may have been applied before the replica was started, though the state lacks them (HAZARDS C4). */
+    /**
+     * The highest index that may have been applied before this replica restarted, even if the state machine has since
+     * lost those entries (HAZARDS C4).
+     */
     private long appliedBefore;
 
-    /** @param founders members before the first entry that names any */
+    /**
+     * Creates the log from the entries restored from disk.
+     *
+     * @param initialMembers the membership in effect before the first configuration entry
+     */
     RaftLog(Store.LogStart start, List<Entry> restored, Members founders) {
         this.start = start;
         this.entries = new ArrayList<>(restored);
@@ -59,7 +66,7 @@ final class RaftLog {
         return configurations;
     }
 
-    /** Those in force. */
+    /** Returns the current membership configuration, which may be uncommitted. */
     Members members() {
         return configurations.latest();
     }
@@ -72,12 +79,18 @@ final class RaftLog {
         return appliedBefore;
     }
 
-    /** The log holds again what a forgetful replica had lost. */
+    /**
+     * Records that a recovering replica has replicated its lost entries again. Any entry now in the log may have been
+     * applied before the restart.
+     */
     void isWhole() {
         appliedBefore = lastIndex();
     }
 
-    /** Term of the entry at {@code index}, which may be the log's start (HAZARDS S9); -1 where the log does not reach. */
+    /**
+     * Returns the term of the entry at {@code index}, or -1 if the index is outside the log. The term of the last
+     * compacted entry is also available (HAZARDS S9).
+     */
     long term(long index) {
         if (index == start.index()) {
             return start.term();
@@ -90,8 +103,9 @@ final class RaftLog {
     }
 
     /**
-     * True if another entry stands there where this log has a committed one, or one of the same term: one of the two replicas came
-     * back with an older disk (HAZARDS D20).
+     * Returns true if the AppendEntries message conflicts with a committed local entry, or has different content for
+     * the same index and term. This means that one of the two replicas was restarted from an outdated disk (HAZARDS
+     * D20).
      */
     boolean contradicts(Message.AppendEntries append, long commitIndex) {
         return isOther(append.prevLogIndex(), append.prevLogTerm(), commitIndex)
@@ -100,14 +114,20 @@ final class RaftLog {
                         .anyMatch(entry -> isOther(entry.index(), entry.term(), commitIndex) || isTwin(entry));
     }
 
-    /** One leader of a term makes one entry for an index: there were two such leaders. */
+    /**
+     * Returns true if the log has an entry with the same index and term but different content. A leader creates only
+     * one entry per index, so that term must have had two leaders.
+     */
     private boolean isTwin(Entry entry) {
         return entry.index() > start.index()
                 && matches(entry.index(), entry.term())
                 && !entry.holdsTheSameAs(get(entry.index()));
     }
 
-    /** Terms never fall, so that an entry before the log's start can be too new. */
+    /**
+     * Returns true if the given index is committed locally with a different term. For a compacted index, only a term
+     * higher than that of the log start is a detectable conflict, because terms never decrease.
+     */
     private boolean isOther(long index, long term, long commitIndex) {
         return index <= commitIndex && (index < start.index() ? term > start.term() : !matches(index, term));
     }
@@ -116,7 +136,10 @@ final class RaftLog {
         return entries.get((int) (index - firstIndex()));
     }
 
-    /** Up to {@code maxBytes} of entries from {@code from} to {@code to} inclusive; at least one if there is any. */
+    /**
+     * Returns the entries from {@code from} to {@code to} inclusive, limited to {@code maxBytes}. At least one entry is
+     * returned if the range is not empty.
+     */
     List<Entry> slice(long from, long to, long maxBytes) {
         long last = Math.min(to, lastIndex());
         if (from > last) {
@@ -135,7 +158,7 @@ final class RaftLog {
         return List.copyOf(entries.subList(first, first + (int) (end - from)));
     }
 
-    /** Entries that the next save must hold. */
+    /** Returns the entries that have not been persisted yet. */
     List<Entry> unsaved() {
         return slice(savedIndex + 1, lastIndex(), Long.MAX_VALUE);
     }
@@ -152,7 +175,7 @@ final class RaftLog {
         bytes += entry.sizeBytes();
     }
 
-    /** Drops {@code from} and everything behind it. */
+    /** Removes the entry at {@code from} and all later entries. */
     void truncateFrom(long from) {
         List<Entry> tail = entries.subList((int) (from - firstIndex()), entries.size());
         for (Entry entry : tail) {
@@ -161,11 +184,13 @@ final class RaftLog {
         tail.clear();
         configurations.truncateFrom(from);
         savedIndex = Math.min(savedIndex, from - 1);
-        appliedBefore = Math.min(appliedBefore, from - 1); // What was committed is never dropped.
+        // Truncated entries were never committed, so they cannot have been applied.
+        appliedBefore = Math.min(appliedBefore, from - 1);
     }
 
     /**
-     * Begins anew behind {@code newStart}: keeps the entries that follow an equal entry, otherwise drops all (HAZARDS S3).
+     * Moves the start of the log to {@code newStart}. If the log contains an entry with that index and term, the
+     * entries after it are retained; otherwise all entries are discarded (HAZARDS S3).
      */
     void startAt(Store.LogStart newStart) {
         boolean held = matches(newStart.index(), newStart.term());
@@ -182,7 +207,10 @@ final class RaftLog {
         appliedBefore = Math.min(appliedBefore, lastIndex());
     }
 
-    /** Highest index not above {@code index} whose term is at most {@code term}; the log's start if there is none. */
+    /**
+     * Returns the highest index not above {@code index} whose term is at most {@code term}, or the index of the log
+     * start if there is none.
+     */
     long lastIndexOfTermAtMost(long index, long term) {
         long last = Math.min(index, lastIndex());
         while (last > start.index() && get(last).term() > term) {
@@ -191,7 +219,7 @@ final class RaftLog {
         return Math.max(last, start.index());
     }
 
-    /** The last stretches of one term each, the oldest first. */
+    /** Returns the last {@code maxCount} runs of consecutive same-term entries, oldest first. */
     List<RaftStatus.Stretch> stretches(int most) {
         LinkedList<RaftStatus.Stretch> found = new LinkedList<>();
         long end = lastIndex();
@@ -199,7 +227,7 @@ final class RaftLog {
             long term = term(end);
             long low = firstIndex();
             long high = end;
-            while (low < high) { // Terms never fall, so the first entry of one is found by halves.
+            while (low < high) { // Terms never decrease, so a binary search finds the first entry of this term.
                 long middle = (low + high) / 2;
                 if (term(middle) < term) {
                     low = middle + 1;
@@ -213,14 +241,17 @@ final class RaftLog {
         return found;
     }
 
-    /** Whether a candidate with this last entry may be elected by the holder of this log (§5.4.1). */
+    /**
+     * Returns true if a candidate's log with the given last entry is at least as up-to-date as this log (the election
+     * restriction, paper §5.4.1).
+     */
     boolean isNotAheadOf(long otherLastIndex, long otherLastTerm) {
         return otherLastTerm > lastTerm() || (otherLastTerm == lastTerm() && otherLastIndex >= lastIndex());
     }
 
     /**
-     * The last entry that may be dropped now: none, that is the log's start, as long as the log is within its limits.
-     * What a follower needs that is only a little behind stays.
+     * Returns the last index that compaction may discard now, or the index of the log start while the log is within its
+     * limits. The most recent applied entries are retained for slightly lagging followers.
      */
     long compactableUpTo(long lastApplied, RaftConfig.Limits limits) {
         if (lastApplied - start.index() <= limits.snapshotEntries() && bytes <= limits.snapshotBytes()) {

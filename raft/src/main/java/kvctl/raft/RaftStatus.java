@@ -3,20 +3,20 @@ package kvctl.raft;
 import java.util.List;
 
 /**
- * A replica's state for people and logs; a copy.
+ * A point-in-time copy of a replica's Raft state, for status reports and logging.
  *
- * @param leaderId leader of the term as far as known, 0 if not
- * @param groupCommitIndex what the group has committed as far as known here; ahead of {@code commitIndex} while the log
- *     lacks it
- * @param forgetful the replica copies, but does not vote or count (HAZARDS D4)
- * @param contradictedBy a node that has led with a log that contradicts what is committed here, as long as no leader is
- *     followed; else 0 (HAZARDS D20)
- * @param members those in force here (HAZARDS M3)
- * @param membersIndex the entry that names them: they are decided once that is committed
- * @param electionDeadlineMs when it stands for election if it hears no leader until then, on the clock given as nowMs; means
- *     nothing on a leader
- * @param electionTimeoutMs how long it waits in all for that
- * @param peers the followers as the leader sees them; empty on others
+ * @param leaderId the node id of the current term's leader, or 0 if unknown
+ * @param groupCommitIndex the group's highest commit index known to this replica; it exceeds {@code commitIndex} while
+ *     the local log is missing committed entries
+ * @param recovering true if the replica replicates entries but neither votes nor counts toward quorums (HAZARDS D4)
+ * @param divergentLeaderId a past or present leader whose log conflicts with locally committed entries; 0 if there is
+ *     none or the replica is following a leader (HAZARDS D20)
+ * @param members the membership configuration in effect on this replica (HAZARDS M3)
+ * @param membersIndex the log index of that configuration, which is final once this index is committed
+ * @param electionDeadlineMs the time, on the {@code nowMs} clock, at which the replica starts an election unless it
+ *     hears from a leader; meaningless on a leader
+ * @param electionTimeoutMs the full length of the current election timeout
+ * @param peers the leader's view of its followers; empty unless this replica is the leader
  */
 public record RaftStatus(
         int groupId,
@@ -38,21 +38,25 @@ public record RaftStatus(
         long electionDeadlineMs,
         int electionTimeoutMs,
         List<Peer> peers) {
-    /** The roles of paper §5.1, and the pre-candidate of thesis §9.6. */
+    /** The Raft server states of paper §5.1, plus the pre-candidate of thesis §9.6. */
     public enum Role {
-        /** Answers leaders and candidates. */
+        /** A follower responds to requests from leaders and candidates. */
         FOLLOWER,
-        /** Asks whether an election could be won, without disturbing anybody. */
+        /** A pre-candidate uses PreVote to check whether it could win an election, without changing any node's term. */
         PRE_CANDIDATE,
-        /** Stands for election in its term. */
+        /** A candidate requests votes to become the leader of its term. */
         CANDIDATE,
-        /** Takes proposals and replicates them. */
+        /** A leader accepts proposals and replicates them. */
         LEADER
     }
 
-    /** Entries that follow each other and have one term. */
+    /** A run of consecutive log entries that have the same term. */
     public record Stretch(long firstIndex, long term) {}
 
-    /** @param lastContactMs when it last answered, on the clock given as nowMs */
+    /**
+     * The leader's view of one follower's replication progress.
+     *
+     * @param lastContactMs the time of the follower's last reply, on the {@code nowMs} clock
+     */
     public record Peer(int nodeId, long matchIndex, long nextIndex, String mode, long lastContactMs) {}
 }

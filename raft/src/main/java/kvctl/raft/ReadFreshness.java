@@ -1,25 +1,31 @@
 package kvctl.raft;
 
 /**
- * How current a replica's state is, as far as it can know. Times are of its own clock, which may run {@value
- * #CLOCK_DRIFT_PERCENT} % slower than others: that is the only thing that leases and ages ask of clocks (HAZARDS C6, C10).
+ * Describes how stale a replica's state may be, for reads with bounded staleness. Times are measured on the replica's
+ * own clock, which may run up to {@value #MAX_CLOCK_DRIFT_PERCENT}% slower than other clocks. That bound is the only
+ * assumption that leases and data ages make about clocks (HAZARDS C6, C10).
  *
- * @param heardMs since it heard its leader, or as the leader since it asked what a majority has answered; -1: not since it
- *     was started
- * @param ageMs everything that was acknowledged so long ago is in the state; {@link Long#MAX_VALUE}: unknown
- * @param isWhole false: the state lacks what may have been read here before the node was started (HAZARDS C4)
+ * @param sinceLeaderContactMs the time since the replica last heard from its leader or, on the leader, since the start
+ *     of the last lease round that a quorum acknowledged; -1 if this has not happened since startup
+ * @param ageMs the staleness bound: the state contains every write acknowledged at least this long ago;
+ *     {@link Long#MAX_VALUE} if unknown
+ * @param isFullyRestored false if the state may be missing data that was readable on this replica before the node
+ *     restarted (HAZARDS C4)
  */
 public record ReadFreshness(long heardMs, long ageMs, boolean isWhole) {
-    /** By how much the rates of two nodes' clocks may differ. */
+    /** The maximum assumed difference between the clock rates of any two nodes. */
     public static final int CLOCK_DRIFT_PERCENT = 10;
 
-    /** In place of a time. */
+    /** The timestamp of an event that has not happened yet. */
     static final long NEVER = Long.MIN_VALUE;
 
-    /** The clocks count whole ms, at both ends. */
+    /** The margin for rounding, because both ends of an interval are measured in whole milliseconds. */
     private static final int ROUNDED_MS = 2;
 
-    /** How long it may have been by the clock of any node, when this one has counted from {@code thenMs} to now. */
+    /**
+     * Returns an upper bound on the time that any node's clock may have measured while the local clock advanced from
+     * {@code thenMs} to {@code nowMs}.
+     */
     static long longest(long thenMs, long nowMs) {
         return thenMs == NEVER ? Long.MAX_VALUE : (nowMs - thenMs) * 100 / (100 - CLOCK_DRIFT_PERCENT) + ROUNDED_MS;
     }

@@ -3,16 +3,21 @@ package kvctl.raft;
 import java.util.List;
 
 /**
- * What one replica wants done in this turn, in this order: send {@code early}; save {@code save}; send {@code late}.
+ * The output of one replica for one event-loop iteration, like {@code Ready} in etcd/raft. The caller sends
+ * {@code beforeSave}, persists {@code save}, and then sends {@code afterSave}.
  *
- * @param early messages that promise nothing that is not durable yet: a leader's, while its term is on disk (thesis §10.2.1)
- * @param save what must be durable before anything of {@code late} leaves, or null
- * @param late votes, acknowledgements and everything in a new term
- * @param chunks parts of snapshots to read and send
+ * @param beforeSave messages that do not depend on unsaved state, such as those of a leader whose term is already on
+ *     disk (thesis §10.2.1)
+ * @param save the state that must be durable before any message in {@code afterSave} is sent, or null
+ * @param afterSave votes, acknowledgements and all messages of a term that has not been saved yet
+ * @param chunks the snapshot chunks to read and send
  */
 record Ready(List<Outgoing> early, Store.Save save, List<Outgoing> late, List<ChunkWanted> chunks) {
     record Outgoing(int to, Message message) {}
 
-    /** The follower lacks the bytes from {@code offset} of the snapshot of transfer {@code transferId} on. */
+    /**
+     * A request to send follower {@code to} the snapshot chunk that starts at {@code offset} in transfer
+     * {@code transferId}.
+     */
     record ChunkWanted(int to, long transferId, long offset, long round) {}
 }

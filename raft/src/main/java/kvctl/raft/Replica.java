@@ -10,8 +10,8 @@ import java.util.function.UnaryOperator;
 import java.util.zip.CRC32C;
 
 /**
- * One group's replica on this node: the algorithm, the state machine it feeds, those who wait for answers, and the
- * snapshots on their way in and out.
+ * This node's replica of one Raft group. It connects the Raft algorithm to the state machine, and tracks pending
+ * proposals and reads as well as incoming and outgoing snapshots.
  */
 final class Replica {
     private record Pending(long index, long term, CompletionCallback waiter) {}
@@ -22,18 +22,21 @@ final class Replica {
     private final Store store;
     private final RaftConfig config;
     private final ArrayDeque<Pending> proposals = new ArrayDeque<>();
-    /** Those that wait only until their entry is durable here. */
+    /** Leader-acknowledged proposals, which complete as soon as their entries are durable locally. */
     private final List<Pending> accepting = new ArrayList<>();
 
     final WaitingReads reads;
     private final TreeMap<Integer, Sending> sending = new TreeMap<>();
     private Receiving receiving;
-    /** As the state names them; null if it names none yet. */
+    /** The membership configuration stored with the applied state, or null if none has been stored yet. */
     private Members keptMembers;
 
     private boolean stopped;
 
-    /** It has caught up, and counts again when the next save has made that durable (HAZARDS D4). */
+    /**
+     * True if the recovering replica has caught up and will count toward quorums again once the next save has persisted
+     * that fact (HAZARDS D4).
+     */
     boolean recovering;
 
     Ready ready;
@@ -70,7 +73,10 @@ final class Replica {
         propose(command, waiter, proposals);
     }
 
-    /** A leader that has not applied its no-op may lack what earlier ones have decided: it vouches for nothing alone. */
+    /**
+     * Proposes a command that completes once it is durable on the leader. A leader that has not applied its no-op entry
+     * yet may be unaware of earlier decisions, so it treats the command as a normal proposal.
+     */
     void accept(byte[] command, CompletionCallback waiter) {
         propose(command, waiter, isSettled() ? accepting : proposals);
     }
@@ -79,7 +85,10 @@ final class Replica {
         return raft.leads() && raft.leadership().hasNotTold(raft.commitIndex());
     }
 
-    /** See {@link MultiRaft#isSettled}. */
+    /**
+     * Returns true if this replica is the leader and has applied an entry of its own term. See
+     * {@link MultiRaft#isLeaderReady}.
+     */
     boolean isSettled() {
         return raft.leads() && machine.lastApplied() >= raft.leadership().noopIndex();
     }
@@ -93,7 +102,7 @@ final class Replica {
         }
     }
 
-    /** See {@link MultiRaft#change}. */
+    /** Proposes a membership change. See {@link MultiRaft#changeMembers}. */
     void change(UnaryOperator<Members> change, CompletionCallback waiter, long nowMs) {
         LeaderState leadership = raft.leadership();
         if (leadership == null) {
@@ -111,13 +120,16 @@ final class Replica {
         }
     }
 
-    /** See {@link MultiRaft#risks}. */
+    /** Returns the availability risks of a membership change. See {@link MultiRaft#assessRisks}. */
     Set<MembershipRisk> risks(UnaryOperator<Members> change, long nowMs) {
         Members next = change.apply(raft.configurations().latest());
         return raft.leads() ? raft.leadership().risks(next, raft.commitIndex(), nowMs) : Set.of();
     }
 
-    /** Fails at once while a snapshot comes, which would have to be there first (HAZARDS C11). */
+    /**
+     * Requests a linearizable read on this replica, whether it is the leader or a follower. The read fails immediately
+     * while a snapshot is being received, because it would have to wait for the whole transfer (HAZARDS C11).
+     */
     void readHere(CompletionCallback waiter) {
         if (receiving == null) {
             reads.here(waiter);
@@ -126,19 +138,22 @@ final class Replica {
         }
     }
 
-    // --- the end of a turn ---
+    // --- end of an event-loop iteration ---
 
     boolean hasCommitted() {
         return raft.hasCommitted(machine.lastApplied());
     }
 
-    /** Applies what is committed and returns who is to be answered what, to be run when the effects are committed. */
+    /**
+     * Applies the next batch of committed entries. Returns the proposal completions, which the caller runs after the
+     * store transaction has committed.
+     */
     List<Runnable> apply() {
         List<Entry> entries = raft.committed(machine.lastApplied());
         List<Object> replies = machine.apply(entries);
         keepMembers();
         if (receiving != null && machine.lastApplied() >= receiving.lastIncludedIndex) {
-            dropReceived(); // Another leader still had the entries.
+            dropReceived(); // The snapshot is obsolete because another leader still had the entries.
         }
         List<Runnable> answers = new ArrayList<>();
         for (int i = 0; i < replies.size(); i++) {
@@ -162,13 +177,19 @@ final class Replica {
         return answers;
     }
 
-    /** The state names the members: at the start, and when a snapshot has replaced it. */
+    /**
+     * Loads the membership configuration from the applied state. Called at startup and after a snapshot has replaced
+     * the state.
+     */
     void takeMembers() {
         keptMembers = store.members(groupId);
         raft.configurations().startAt(machine.lastApplied(), keptMembers);
     }
 
-    /** With the state, so that they are known when the log that names them is dropped (HAZARDS M8). */
+    /**
+     * Stores the membership configuration with the applied state, so that it survives compaction of its log entry
+     * (HAZARDS M8).
+     */
     private void keepMembers() {
         Members members = raft.configurations().at(machine.lastApplied());
         if (!members.equals(keptMembers)) {
@@ -178,7 +199,10 @@ final class Replica {
         }
     }
 
-    /** Answers reads that may be served now, and everybody who waited for a leadership that is over. */
+    /**
+     * Completes the reads and leader-acknowledged proposals that are ready. If leadership has been lost, fails pending
+     * proposals and closes outgoing snapshots.
+     */
     void answerWaiters() {
         reads.answer();
         answerAccepted();
@@ -193,7 +217,7 @@ final class Replica {
         }
     }
 
-    /** The turn's save has made them durable here. */
+    /** Completes the leader-acknowledged proposals, whose entries this iteration's save has made durable. */
     private void answerAccepted() {
         if (accepting.isEmpty()) {
             return;
@@ -209,7 +233,10 @@ final class Replica {
         }
     }
 
-    /** Entries that a snapshot's receivers will need are kept elsewhere: the log is in memory (HAZARDS S6, S12). */
+    /**
+     * Compacts the log if it exceeds its limits. The log is held in memory, so discarded entries that snapshot
+     * receivers will still need are retained on disk with their snapshots (HAZARDS S6, S12).
+     */
     void compact() {
         long first = raft.log.firstIndex();
         long upTo = raft.log.compactableUpTo(machine.lastApplied(), config.limits());
@@ -230,7 +257,7 @@ final class Replica {
         return raft.status(machine.lastApplied());
     }
 
-    /** Fails everybody who waits, the first time that it is called. */
+    /** Fails all pending proposals and reads and aborts all snapshot transfers. Later calls do nothing. */
     void stop() {
         if (stopped) {
             return;
@@ -247,13 +274,16 @@ final class Replica {
         dropReceived();
     }
 
-    // --- snapshots out ---
+    // --- outgoing snapshots ---
 
-    /** A snapshot on its way to one follower; holds the chunk that was sent last, in case it is asked for again. */
+    /** A snapshot transfer to one follower. It caches the last chunk sent in case that chunk must be retransmitted. */
     private static final class Sending {
         private static final int STUCK = 20;
 
-        /** So many times what the log holds is kept for a follower at most, since it fills the leader's disk (HAZARDS A1). */
+        /**
+         * The limit on entries retained for one follower during a snapshot transfer, as a multiple of the log's size
+         * limit. Retained entries use the leader's disk space (HAZARDS A1).
+         */
         private static final int MOST_LOGS_KEPT = 128;
 
         private final long transferId;
@@ -264,11 +294,11 @@ final class Replica {
         private byte[] next;
         private int repeats;
 
-        /** Last of the entries that are kept behind the snapshot. */
+        /** The last log index covered by the snapshot and the entries retained after it. */
         private long keptTo;
 
         private long keptBytes;
-        /** Where the follower was when it was sent some of them. */
+        /** The follower's match index when it was last sent retained entries. */
         private long matchIndex;
 
         Sending(long transferId, StateMachine.Source source, int chunkBytes) {
@@ -278,7 +308,10 @@ final class Replica {
             this.next = source.read(chunkBytes);
         }
 
-        /** Moves to the chunk that begins at {@code wanted}; false if that can't be read any more. */
+        /**
+         * Advances to the snapshot chunk that starts at {@code targetOffset}. Returns false if that chunk can no longer
+         * be read.
+         */
         boolean seek(long wanted, int chunkBytes) {
             if (next == null) {
                 return false;
@@ -294,12 +327,18 @@ final class Replica {
             return wanted == offset && next != null;
         }
 
-        /** So many times in vain that nothing more is kept for it: the follower's disk may be full (HAZARDS D12). */
+        /**
+         * Returns true if the transfer has been retried too often without progress, for example because the follower's
+         * disk is full. No more entries are retained for a stuck transfer (HAZARDS D12).
+         */
         private boolean isStuck() {
             return repeats > STUCK;
         }
 
-        /** Once some are missing, no more are kept. */
+        /**
+         * Retains compacted entries that the follower will need after the snapshot. Once any entry has been skipped, no
+         * later ones are retained.
+         */
         void keep(List<Entry> dropped, RaftConfig.Limits limits) {
             List<Entry> more =
                     dropped.stream().filter(entry -> entry.index() > keptTo).toList();
@@ -311,7 +350,10 @@ final class Replica {
             }
         }
 
-        /** It is sent what was kept behind {@code index}; in vain if it was there before. */
+        /**
+         * Records that the follower is being sent the retained entries after {@code index}. This counts as a retry
+         * unless its match index has advanced.
+         */
         void goOn(long index) {
             repeats = index > matchIndex ? 0 : repeats + 1;
             matchIndex = index;
@@ -330,12 +372,15 @@ final class Replica {
         return sending.containsKey(nodeId);
     }
 
-    /** Those that get on. */
+    /** Returns the number of outgoing snapshot transfers that are not stuck. */
     long snapshotsSent() {
         return sending.values().stream().filter(transfer -> !transfer.isStuck()).count();
     }
 
-    /** The chunk that a follower lacks, or null if the transfer has to begin again. */
+    /**
+     * Returns the next message of a snapshot transfer: the requested chunk, or retained entries if the follower has
+     * already installed the snapshot. Returns null if the transfer must restart.
+     */
     Message chunk(Ready.ChunkWanted wanted) {
         Sending transfer = sending.get(wanted.to());
         if (transfer == null || transfer.transferId != wanted.transferId()) {
@@ -369,7 +414,10 @@ final class Replica {
                 wanted.round());
     }
 
-    /** Entries between the snapshot, which the follower has, and the log, which has moved on; null if they were not kept. */
+    /**
+     * Returns an AppendEntries message with retained entries that bridge the gap between the follower's installed
+     * snapshot and the leader's compacted log, or null if they are not available.
+     */
     private Message behind(Sending transfer, Ready.ChunkWanted wanted) {
         Progress follower = raft.leadership().follower(wanted.to());
         long last = follower.matchIndex;
@@ -377,11 +425,12 @@ final class Replica {
         if (last < included || transfer.keptTo < raft.log.start().index()) {
             return null;
         }
-        // No more than it applies in a turn: its log would grow with what it has not applied (HAZARDS A1).
+        // Send no more than the follower applies in one iteration, or unapplied entries would accumulate in its log
+        // (HAZARDS A1).
         long most = Math.min(config.limits().messageBytes(), config.limits().applyBytes());
         List<Entry> entries = transfer.source.kept(last + 1, most);
         if (entries.isEmpty()) {
-            return null; // It was open for too long.
+            return null; // The snapshot was open for too long and has expired.
         }
         transfer.goOn(last);
         follower.snapshotIndex = last + 1;
@@ -399,7 +448,9 @@ final class Replica {
                 wanted.round());
     }
 
-    /** Closes transfers whose follower needs no snapshot any more, or is not there. */
+    /**
+     * Closes the snapshot transfers whose follower no longer needs a snapshot or has been unresponsive for too long.
+     */
     void closeTransfers(long nowMs) {
         if (sending.isEmpty()) {
             return;
@@ -409,7 +460,8 @@ final class Replica {
                 .toList()
                 .forEach(nodeId -> {
                     if (raft.leads()) {
-                        // Its number names this one view: who has a piece must not go on with another (HAZARDS S10).
+                        // A transfer id identifies one specific snapshot, so assign a new id. A follower must not
+                        // combine chunks of different snapshots (HAZARDS S10).
                         raft.leadership().transferLost(nodeId, sending.get(nodeId).transferId);
                     }
                     endTransfer(nodeId);
@@ -423,9 +475,9 @@ final class Replica {
         }
     }
 
-    // --- snapshots in ---
+    // --- incoming snapshots ---
 
-    /** A snapshot being received; chunks of any other transfer are not taken (HAZARDS S10). */
+    /** A snapshot that is being received from the leader. It accepts only chunks of its own transfer (HAZARDS S10). */
     private static final class Receiving {
         private final long term;
         private final long transferId;
@@ -441,7 +493,10 @@ final class Replica {
             this.sink = sink;
         }
 
-        /** A leader numbers its transfers upwards: this is a late chunk of one it has given up. */
+        /**
+         * Returns true if the chunk is a delayed one from a transfer that the leader has abandoned. Transfer ids
+         * increase within a term.
+         */
         boolean isLaterThan(Message.InstallSnapshot chunk) {
             return term == chunk.term() && transferId > chunk.transferId();
         }

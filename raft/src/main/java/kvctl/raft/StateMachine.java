@@ -3,70 +3,82 @@ package kvctl.raft;
 import java.util.List;
 
 /**
- * What a group replicates. Deterministic: a reply and the new state depend on the state and the entries alone
- * (HAZARDS R15). One thread uses it: the node's loop. An exception stops the node (HAZARDS R18).
+ * The replicated state machine of a Raft group. It must be deterministic: results and the new state depend only on the
+ * previous state and the entries (HAZARDS R15). It is used only by the node's event loop. Any exception stops the node
+ * (HAZARDS R18).
  */
 public interface StateMachine {
     /**
-     * Last entry whose effects are in the state; 0 for a new group. Stored in the same transaction as the effects
-     * (HAZARDS D1).
+     * Returns the index of the last applied entry, or 0 for a new group. The index is stored in the same transaction as
+     * the entry's effects (HAZARDS D1).
      */
     long lastApplied();
 
-    /** Term of the entry at {@link #lastApplied()}; 0 for a new group. */
+    /** Returns the term of the entry at {@link #lastApplied()}, or 0 for a new group. */
     long lastAppliedTerm();
 
     /**
-     * Applies entries that follow each other and begin right after {@link #lastApplied()}; called inside
-     * {@link Store#apply}. No-ops only move lastApplied.
+     * Applies consecutive entries that start immediately after {@link #lastApplied()}. Called inside
+     * {@link Store#applyAtomically}. No-op entries only advance the last applied index.
      *
-     * @return one reply per entry for whoever proposed it, null for a no-op. A machine for which they are much work may stop after
-     *     any of them, and gets the rest in the next turn
+     * @return one result per applied entry for its proposer, or null for a no-op. If the batch is expensive, the state
+     *     machine may stop after any entry; it receives the rest in the next event-loop iteration
      */
     List<Object> apply(List<Entry> entries);
 
     /**
-     * Opens an unchanging view of the state as it is now, to be sent to a follower. Must be cheap; the caller closes
-     * it.
+     * Opens an immutable point-in-time view of the state to send to a follower. This must be cheap. The caller closes
+     * the view.
      */
     Source openSnapshot();
 
-    /** Begins to receive a snapshot beside the current state, which stays in use until {@link Sink#install()}. */
+    /** Starts receiving a snapshot. The current state stays in use until {@link SnapshotSink#install()} is called. */
     Sink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm);
 
-    /** A snapshot being read, in chunks, at the pace of its receiver. */
+    /** An open snapshot that is read in chunks, at the pace of the follower that receives it. */
     interface Source extends AutoCloseable {
         long lastIncludedIndex();
 
         long lastIncludedTerm();
 
-        /** The next bytes, about {@code maxBytes} at most; an empty array at the end; null if it was open for too long (HAZARDS D16). */
+        /**
+         * Reads the next chunk of the snapshot, of roughly {@code maxBytes} at most. Returns an empty array at the end,
+         * or null if the snapshot was open for too long and has expired (HAZARDS D16).
+         */
         byte[] read(int maxBytes);
 
         /**
-         * Keeps entries that follow the snapshot and that the log is about to drop, so that its receiver needs no other one. Not in
-         * memory: there may be more of them than fit there. Each time those behind the last ones. Not inside {@link Store#apply}.
+         * Retains entries that follow the snapshot and are about to be compacted from the log, so that the follower
+         * does not need a second snapshot. They must be stored on disk, because they may not fit in memory. Each call
+         * continues where the previous one ended. Never called inside {@link Store#applyAtomically}.
          */
         void keep(List<Entry> entries);
 
-        /** At most {@code maxBytes} of what was kept, from {@code index} on, but one entry at least; empty if that was not kept. */
+        /**
+         * Returns retained entries starting at {@code index}, limited to {@code maxBytes} but at least one. Returns an
+         * empty list if that entry was not retained.
+         */
         List<Entry> kept(long index, long maxBytes);
 
         @Override
         void close();
     }
 
-    /** A snapshot being received. Bounded memory: chunks go to the store as they come. */
+    /**
+     * Receives a snapshot from the leader. Memory use is bounded because chunks are written to the store as they
+     * arrive.
+     */
     interface Sink {
-        /** Takes the next bytes exactly as {@link Source#read} gave them. */
+        /** Appends the next chunk, exactly as {@link SnapshotSource#read} returned it on the leader. */
         void write(byte[] chunk);
 
         /**
-         * Makes it the state; called by {@link Store#save} inside its commit. lastApplied becomes lastIncludedIndex.
+         * Replaces the state with the received snapshot, whose last included index becomes the last applied index.
+         * Called by {@link Store#save} inside its commit.
          */
         void install();
 
-        /** Drops what was received. */
+        /** Discards the chunks received so far. */
         void abort();
     }
 }
