@@ -3,38 +3,39 @@ package kvctl.raft;
 import java.util.List;
 
 /**
- * Durable memory of all replicas of one node. One thread uses it: the node's loop. Written all the time, read only at
- * start. Any exception means that the disk can't be trusted: the caller stops the node and never tries again
- * (HAZARDS D8).
+ * The stable storage for the hard state, logs and applied state of all Raft replicas on one node. It is used only by
+ * the node's event loop, which writes continuously but reads the log only at startup. Any exception means that the disk
+ * cannot be trusted: the caller stops the node and never retries (HAZARDS D8).
  */
 public interface Store extends AutoCloseable {
-    /** What is on disk for a group; called once per group, before anything is saved for it. */
+    /** Loads the persisted Raft state of a group. Called once per group, before anything is saved for it. */
     Restored restore(int groupId);
 
     /**
-     * Saves all of it in one atomic, durable commit: after the return it survives power loss. Saves of different groups
-     * share it (one sync per turn).
+     * Persists the changes in one atomic commit that survives power loss once this method returns. All groups share the
+     * commit, so there is one sync per event-loop iteration.
      */
     void save(List<Save> saves);
 
     /**
-     * Runs the effects of state machines in one transaction, atomic but not durable by itself: after a crash
-     * there is what was at the end of some transaction, and the log has everything that came after it.
+     * Runs state machine updates in one transaction, which is atomic but not necessarily durable. After a crash, the
+     * state is that of some completed transaction, and the log contains all later entries.
      */
     void apply(Runnable effects);
 
     /**
-     * Keeps who the members are in the state of a group, as of its last applied entry; inside {@link #apply}.
-     * Snapshots of the state hold it, too, and an installed one replaces it (HAZARDS M8).
+     * Stores a group's membership configuration as of its last applied entry. Must be called inside
+     * {@link #applyAtomically}. The configuration is part of the applied state, so snapshots include it and installing
+     * a snapshot replaces it (HAZARDS M8).
      */
     void members(int groupId, Members members);
 
-    /** What was kept last; null: nothing yet. */
+    /** Returns the membership configuration stored with a group's applied state, or null if there is none yet. */
     Members members(int groupId);
 
     /**
-     * The replica has caught up with a leader: from the next {@link #save} on the group is no longer {@linkplain
-     * Restored#forgetful() forgetful}, also after a restart.
+     * Records that a replica has caught up with a leader. From the next {@link #save} on, it is no longer
+     * {@linkplain RestoredState#recovering() recovering}, even after a restart.
      */
     void recovered(int groupId);
 
@@ -42,30 +43,38 @@ public interface Store extends AutoCloseable {
     void close();
 
     /**
-     * What changed in one group.
+     * The changes to one group's persistent Raft state that must be saved together.
      *
-     * @param groupId the group
-     * @param hardState the new one, or null if unchanged
-     * @param logStart the new start of the log, or null if unchanged: entries up to its index are dropped; where the
-     *     stored log does not hold an entry (index, term) equal to it, all entries are dropped (HAZARDS S3)
-     * @param entries to append; they replace everything stored from the first one's index on
-     * @param install a received snapshot to switch to in the same commit, or null; {@code logStart} is its last entry
+     * @param groupId the id of the group
+     * @param hardState the new hard state, or null if unchanged
+     * @param logStart the new start of the log, or null if unchanged; entries up to its index are discarded, and all
+     *     entries are discarded if the stored log has no entry with that index and term (HAZARDS S3)
+     * @param entries the entries to append; they replace all stored entries from the first one's index onward
+     * @param snapshot a received snapshot to install in the same commit, or null; {@code logStart} is then its last
+     *     included entry
      */
     record Save(int groupId, HardState hardState, LogStart logStart, List<Entry> entries, StateMachine.Sink install) {}
 
-    /** The entry just before the first one of the log: (0, 0), or the last entry that only the applied state holds. */
+    /**
+     * The index and term of the entry just before the first entry in the log: the last compacted entry, or (0, 0) if
+     * the log has never been compacted.
+     */
     record LogStart(long index, long term) {
         public static final LogStart BEGINNING = new LogStart(0, 0);
     }
 
     /**
-     * @param hardState latest promise; {@link HardState#INITIAL} for a new group
-     * @param logStart entry before the first of {@code entries}
+     * The persistent Raft state of one replica, as loaded at startup.
+     *
+     * @param hardState the latest term and vote; {@link HardState#INITIAL} for a new group
+     * @param logStart the entry before the first of {@code entries}
      * @param entries the log, without gaps
-     * @param forgetful the disk is older than promises this replica made: it must not vote, acknowledge or campaign
-     *     until it has caught up (HAZARDS D4)
-     * @param replica the number by which the members know this replica; 0 if it began the group with them (HAZARDS D11)
-     * @param committed entries up to there were committed, as far as the disk knows; the state may lack some of them
+     * @param recovering true if the disk may have lost data that this replica had acknowledged; the replica must not
+     *     vote, count toward quorums or start elections until it has caught up (HAZARDS D4)
+     * @param replicaId the id of this replica in the membership configuration; 0 for an initial member of the group
+     *     (HAZARDS D11)
+     * @param commitIndex the highest index that the disk records as committed; the state machine may not have applied
+     *     all of those entries
      */
     record Restored(
             HardState hardState,

@@ -2,12 +2,15 @@ package kvctl.raft;
 
 import java.util.TreeSet;
 
-/** Answers to a candidate's question, whether a vote or a pre-vote. Exists only while the replica is a candidate. */
+/**
+ * Counts the votes granted and refused in one election or pre-vote. It exists only while the replica is a candidate or
+ * pre-candidate.
+ */
 final class VoteTally {
     private final TreeSet<Integer> granted = new TreeSet<>();
     private final TreeSet<Integer> refused = new TreeSet<>();
 
-    /** The first answer of a voter counts. */
+    /** Records a voter's reply. Only the first reply from each voter counts. */
     void add(int nodeId, boolean voteGranted) {
         if (!granted.contains(nodeId) && !refused.contains(nodeId)) {
             (voteGranted ? granted : refused).add(nodeId);

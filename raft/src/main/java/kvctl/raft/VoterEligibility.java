@@ -4,19 +4,22 @@ import java.util.HashSet;
 import java.util.Set;
 
 /**
- * Whether a replica's votes and copies count in its group. Those of two kinds do not, since more may have been
- * promised in their name than they know of: a replica whose disk is older than its promises, which is called
- * forgetful (HAZARDS D4), and one that was made anew on a node which had lost another (D11). They copy, and are part
- * of no majority.
+ * Decides whether a replica may vote, start elections and count toward quorums. Two kinds of replica may not, because
+ * they may be unaware of votes or acknowledgements that their node gave earlier: a recovering replica, whose disk has
+ * lost acknowledged data (HAZARDS D4), and a new replica that replaces a lost one on the same node (D11). Both still
+ * replicate the log. This class also tracks leaders whose logs have diverged from the locally committed entries.
  */
 final class VoterEligibility {
     private final RaftLog log;
     private final Members.Member self;
     private boolean forgetful;
-    /** Members that have led with a log that contradicts what is committed here. */
+    /** The members that have acted as leader with a log that conflicts with locally committed entries. */
     private final Set<Members.Member> contradicting = new HashSet<>();
 
-    /** What a forgetful replica must hold: the last index of this term's leader at first contact; -1 before it. */
+    /**
+     * The index that a recovering replica must reach: the last index of the current term's leader at first contact, or
+     * -1 before that contact.
+     */
     private long catchUpIndex = -1;
 
     VoterEligibility(RaftLog log, Members.Member self, boolean forgetful) {
@@ -26,8 +29,9 @@ final class VoterEligibility {
     }
 
     /**
-     * True if the committed members, or later ones in the log, name this very replica. Then it holds all that was
-     * committed before it became a member, and so all that another one of its node can have promised.
+     * Returns true if this replica is not recovering and the committed configuration, or a later one in the log,
+     * contains its replica id. It then has every entry committed before it joined, including everything that an earlier
+     * replica on its node may have acknowledged.
      */
     boolean counts(long commitIndex) {
         return !forgetful
@@ -35,14 +39,18 @@ final class VoterEligibility {
                         || log.configurations().anySince(commitIndex, members -> members.names(self)));
     }
 
-    /** Also while it is being removed: until that is committed, it may be the only one with all entries (M5). */
+    /**
+     * Returns true if this replica may start an election. A voter that is being removed still may until its removal is
+     * committed, because it could be the only one that has all entries (M5).
+     */
     boolean mayLead(long commitIndex) {
         return !forgetful && log.configurations().anySince(commitIndex, members -> members.isVoter(self));
     }
 
     /**
-     * False if the leader's log contradicts what is committed here. One of the two replicas came back with an older disk; the
-     * majority decides which one, so this one neither follows such a leader nor votes for it (HAZARDS D20).
+     * Checks an AppendEntries message against the locally committed entries, and returns false if the leader's log has
+     * diverged. In that case one of the two replicas was restarted from an outdated disk. The majority decides which
+     * history survives, so this replica neither follows that leader nor votes for it (HAZARDS D20).
      */
     boolean agreesWith(Message.AppendEntries append, long commitIndex) {
         if (log.contradicts(append, commitIndex)) {
@@ -51,14 +59,18 @@ final class VoterEligibility {
         return mayFollow(append.leaderId());
     }
 
-    /** False if its log has contradicted what is committed here, and the node has got no other replica since. */
+    /**
+     * Returns false if the node's log has conflicted with locally committed entries and its replica has not been
+     * replaced since.
+     */
     boolean mayFollow(int nodeId) {
         return contradicting.isEmpty() || !contradicting.contains(member(nodeId));
     }
 
     /**
-     * False if a snapshot would replace entries that are committed here and that others contradict: they may be the last copy.
-     * Terms never fall, so that one from an older term than the last committed entry does, too.
+     * Returns false if a snapshot must not be installed because a leader's log has diverged from the locally committed
+     * entries, which may be the last copy. A snapshot that ends after the commit index but in an older term also proves
+     * divergence, because terms never decrease.
      */
     boolean mayInstall(Message.InstallSnapshot chunk, long commitIndex) {
         if (chunk.lastIncludedIndex() > commitIndex && chunk.lastIncludedTerm() < log.term(commitIndex)) {
@@ -71,7 +83,9 @@ final class VoterEligibility {
         return counts(commitIndex) && mayFollow(nodeId);
     }
 
-    /** A node that this replica can't follow; 0: there is none. */
+    /**
+     * Returns the id of a node that this replica refuses to follow because its log has diverged, or 0 if there is none.
+     */
     int contradictedBy() {
         for (Members.Member member : contradicting) {
             if (!mayFollow(member.nodeId())) {
@@ -90,7 +104,10 @@ final class VoterEligibility {
         return forgetful;
     }
 
-    /** What was learnt from the leader of an older term is void: another leader's log may differ. */
+    /**
+     * Resets the recovery target at the start of a new term, because the new leader's log may differ from the previous
+     * leader's.
+     */
     void termBegins() {
         catchUpIndex = -1;
     }
@@ -101,7 +118,10 @@ final class VoterEligibility {
         }
     }
 
-    /** A forgetful replica that holds all that it can have promised: it may count again when that is durable. */
+    /**
+     * Returns true if this replica is recovering and again has every entry that it may have acknowledged. It may count
+     * toward quorums once that is durable.
+     */
     boolean hasCaughtUp(long provenIndex) {
         return forgetful && catchUpIndex >= 0 && provenIndex >= catchUpIndex;
     }
@@ -111,7 +131,10 @@ final class VoterEligibility {
         log.isWhole();
     }
 
-    /** False if the state lacks what may have been read here before the replica was started (HAZARDS C4). */
+    /**
+     * Returns false if the state machine may be missing data that was readable on this replica before it restarted
+     * (HAZARDS C4).
+     */
     boolean holdsAllAppliedBefore(long lastApplied) {
         return !forgetful
                 && lastApplied >= log.appliedBefore()

@@ -8,11 +8,15 @@ import kvctl.raft.Message.ReadIndexReply;
 import kvctl.raft.Ready.Outgoing;
 
 /**
- * Who wants to read the state machine of one replica, and when he may: at the leader after a round ({@link LeaderState}) or
- * under its lease, at a follower after a question ({@link FollowerReads}), in each case once enough is applied (HAZARDS C4).
+ * Tracks the pending linearizable reads of one replica. A read is confirmed on the leader by a heartbeat round
+ * ({@link LeaderState}) or by the lease, and on a follower by a ReadIndex request ({@link FollowerReads}). It is served
+ * once its read index has been applied (HAZARDS C4).
  */
 final class WaitingReads {
-    /** So that many long scans do not keep a leader from its heartbeats (HAZARDS A3). */
+    /**
+     * Limits the reads served in one event-loop iteration, so that many long scans cannot delay a leader's heartbeats
+     * (HAZARDS A3).
+     */
     private static final int PER_TURN = 512;
 
     private final Raft raft;
@@ -21,7 +25,10 @@ final class WaitingReads {
     private final FollowerReads atFollower;
     private final ArrayDeque<LeaderState.Read> confirmed = new ArrayDeque<>();
 
-    /** What was acknowledged before {@code asOfMs} is in a state that has applied {@code asOfIndex}. */
+    /**
+     * The latest freshness guarantee: a state that has applied {@code asOfIndex} contains every write acknowledged
+     * before {@code asOfMs}.
+     */
     private long asOfMs = ReadFreshness.NEVER;
 
     private long asOfIndex;
@@ -63,7 +70,7 @@ final class WaitingReads {
         return holds;
     }
 
-    /** See {@link MultiRaft#recency}. */
+    /** Returns how stale this replica's state may be. See {@link MultiRaft#readFreshness}. */
     ReadFreshness recency(long nowMs) {
         long lastApplied = machine.lastApplied();
         long realMs = raft.realMs(nowMs);
@@ -74,7 +81,7 @@ final class WaitingReads {
                 raft.standing.holdsAllAppliedBefore(lastApplied));
     }
 
-    // --- the turn ---
+    // --- event-loop iteration ---
 
     void answered(ReadIndexReply reply) {
         learn(atFollower.answered(reply), reply.readIndex());
@@ -87,7 +94,10 @@ final class WaitingReads {
         }
     }
 
-    /** Puts a question to the leader among what is sent in this turn; its term must be durable before. */
+    /**
+     * Updates the pending follower reads and adds a ReadIndex request to this iteration's messages if one is due. If
+     * the current term is not durable yet, the request is sent after the save.
+     */
     void ask(Ready ready, long nowMs) {
         if (raft.leads()) {
             learn(raft.leadership().ledMs(), raft.leadership().ledIndex());
@@ -101,17 +111,20 @@ final class WaitingReads {
         }
     }
 
-    /** When {@link #ask} has something to do next. */
+    /**
+     * Returns the time, on the {@code nowMs} clock, at which {@link #prepareFollowerReads} must next retry or expire a
+     * request.
+     */
     long nextMs() {
         return atFollower.nextMs() - raft.realMs(0);
     }
 
-    /** True if one may be served now. */
+    /** Returns true if the oldest confirmed read can be served because its read index has been applied. */
     boolean canAnswer() {
         return !confirmed.isEmpty() && confirmed.peek().readIndex() <= machine.lastApplied();
     }
 
-    /** Answers those that may be served now, and those that nobody will confirm any more. */
+    /** Completes the reads that can be served now, and fails those that can no longer be confirmed. */
     void answer() {
         confirmed.addAll(raft.confirmedReads);
         raft.confirmedReads.clear();

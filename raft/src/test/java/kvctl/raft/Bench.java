@@ -15,8 +15,8 @@ import kvctl.raft.Message.PreVoteReply;
 import kvctl.raft.Message.RequestVoteReply;
 
 /**
- * One replica on a bench: node 1 of n, with a store and a state machine in memory, and a tester who is all the others. Every
- * input is a turn of its own, unless put between {@link #hold} and {@link #turn}.
+ * A test harness for a single Raft replica, node 1 of n, with an in-memory store and state machine. The test plays all
+ * other nodes. Each input runs its own event-loop iteration, except between {@link #startBatch} and {@link #endBatch}.
  */
 final class Bench implements Outbox, Store {
     static final int GROUP = 1;
@@ -26,7 +26,7 @@ final class Bench implements Outbox, Store {
 
     record Sent(int to, Message message) {}
 
-    /** Replies with the number of the entry; its state is the list of all commands. */
+    /** A state machine whose state is the list of all applied commands. The result of a command is its own text. */
     static final class Machine implements StateMachine {
         final List<String> applied = new ArrayList<>();
         long index;
@@ -132,7 +132,7 @@ final class Bench implements Outbox, Store {
         }
     }
 
-    /** Remembers its answer. */
+    /** A callback that records the outcome of a proposal or read, and how often it was invoked. */
     static final class Answer implements CompletionCallback {
         Object reply;
         long index;
@@ -158,7 +158,7 @@ final class Bench implements Outbox, Store {
     }
 
     final Machine machine = new Machine();
-    /** Sends and saves in the order in which they happened. */
+    /** All sent messages and saves, in the order in which they happened. */
     final List<Object> order = new ArrayList<>();
 
     final List<Sent> sent = new ArrayList<>();
@@ -170,7 +170,9 @@ final class Bench implements Outbox, Store {
     private boolean forgetful;
     private long replica;
     private long committed;
-    /** Members as of the applied state, and those that a received snapshot brings. */
+    /**
+     * The membership stored with the applied state. {@link #snapshotMembers} replaces it when a snapshot is installed.
+     */
     Members kept;
 
     Members inSnapshot;
@@ -189,28 +191,28 @@ final class Bench implements Outbox, Store {
         this.limits = limits;
     }
 
-    // --- what it starts from ---
+    // --- initial state ---
 
     Bench term(long currentTerm, int votedFor) {
         hardState = new HardState(currentTerm, votedFor);
         return this;
     }
 
-    /** A log of commands with these terms. */
+    /** Sets the stored log to one command entry for each of the given terms. */
     Bench log(long... terms) {
         log.clear();
         log.addAll(entries(1, terms));
         return this;
     }
 
-    /** Behind them, one entry that names members. */
+    /** Appends a membership configuration entry to the stored log. */
     Bench log(Members members) {
         long term = log.isEmpty() ? 1 : log.get(log.size() - 1).term();
         log.add(Entry.members(log.size() + 1, term, members));
         return this;
     }
 
-    /** The disk knows that so many entries were committed. */
+    /** Sets the commit index that is recorded on disk. */
     Bench committed(long index) {
         committed = index;
         return this;
@@ -221,13 +223,13 @@ final class Bench implements Outbox, Store {
         return this;
     }
 
-    /** It joins a group that others began; they know it by this number. */
+    /** Makes the replica join an existing group with the given replica id. */
     Bench joining(long number) {
         replica = number;
         return this;
     }
 
-    /** At the next start the node passes others. */
+    /** Sets the number of initial voters that the node is configured with at its next start. */
     Bench voters(int count) {
         voters = count;
         return this;
@@ -237,7 +239,10 @@ final class Bench implements Outbox, Store {
         return start(ELECTION_MIN_MS);
     }
 
-    /** As {@link #start}, but it was started only now, and gives no votes yet. */
+    /**
+     * Starts the replica like {@link #start}, but without backdating the start, so it is still in the period in which
+     * it refuses to vote.
+     */
     Bench started() {
         return start(0);
     }
@@ -251,12 +256,16 @@ final class Bench implements Outbox, Store {
                 ELECTION_MIN_MS,
                 ELECTION_MAX_MS,
                 limits);
-        // So long ago that it votes by now, and times out as late as if it had been started now.
+        // Backdate the start so that the replica already grants votes, but let its first election timeout expire as if
+        // it had started now.
         turn.add(GROUP, config, machine, shortestTimeouts(agoMs), nowMs - agoMs);
         return this;
     }
 
-    /** All but the first one. */
+    /**
+     * Returns a random source that always picks the minimum election timeout, except that the first one is longer by
+     * {@code firstExtraMs}.
+     */
     private static RandomGenerator shortestTimeouts(int firstIsLongerBy) {
         return new RandomGenerator() {
             private int more = firstIsLongerBy;
@@ -275,7 +284,10 @@ final class Bench implements Outbox, Store {
         };
     }
 
-    /** Entries from {@code first} on; the command says where it stands. */
+    /**
+     * Creates command entries with the given terms, starting at index {@code first}. Each command is the text
+     * "index:term".
+     */
     static List<Entry> entries(long first, long... terms) {
         List<Entry> entries = new ArrayList<>();
         for (int i = 0; i < terms.length; i++) {
@@ -285,7 +297,7 @@ final class Bench implements Outbox, Store {
         return entries;
     }
 
-    // --- inputs; each gives what was sent because of it ---
+    // --- inputs; each returns the resulting messages or the recorded outcome ---
 
     List<Sent> receive(int from, Message message) {
         turn.receive(GROUP, from, message, nowMs);
@@ -311,7 +323,7 @@ final class Bench implements Outbox, Store {
         return answer;
     }
 
-    /** Another set of members, made out of those in force. */
+    /** Proposes a membership change, given as a function of the current configuration. */
     Answer change(UnaryOperator<Members> change) {
         Answer answer = new Answer();
         turn.change(GROUP, change, answer, nowMs);
@@ -319,12 +331,12 @@ final class Bench implements Outbox, Store {
         return answer;
     }
 
-    /** In force, in short: {@code 1,2,3>1,2,4+5}. */
+    /** Returns the current membership configuration in its short form, such as {@code 1,2,3>1,2,4+5}. */
     String members() {
         return status().members().toString();
     }
 
-    /** Proposes a command that the leader acknowledges alone. */
+    /** Proposes a command that the leader acknowledges without waiting for followers. */
     Answer accept(String command) {
         Answer answer = new Answer();
         turn.accept(GROUP, command.getBytes(UTF_8), answer);
@@ -336,7 +348,7 @@ final class Bench implements Outbox, Store {
         return turn.recency(GROUP, nowMs);
     }
 
-    /** By this replica, whether it leads or not. */
+    /** Requests a linearizable read on this replica, whether it is the leader or a follower. */
     Answer readHere() {
         Answer answer = new Answer();
         turn.readHere(GROUP, answer);
@@ -344,7 +356,7 @@ final class Bench implements Outbox, Store {
         return answer;
     }
 
-    /** True if it was served without asking anybody. */
+    /** Attempts a lease read, and returns true if it was served without sending any message. */
     boolean readsUnderLease() {
         Answer answer = new Answer();
         int before = sent.size();
@@ -355,7 +367,9 @@ final class Bench implements Outbox, Store {
         return holds;
     }
 
-    /** Inputs that follow are one batch, until {@link #turn}. */
+    /**
+     * Suspends event-loop iterations until {@link #endBatch}, so that the following inputs are processed as one batch.
+     */
     Bench hold() {
         held = true;
         return this;
@@ -377,7 +391,10 @@ final class Bench implements Outbox, Store {
         return List.copyOf(sent.subList(before, sent.size()));
     }
 
-    /** Elected by node 2 (and 3 of five) in the next term. */
+    /**
+     * Makes the replica the leader of the next term, with the votes of the smallest possible majority (node 2, plus
+     * node 3 in a group of five).
+     */
     Bench lead() {
         pass(ELECTION_MAX_MS);
         for (int voter = 2; voter <= voters / 2 + 1; voter++) {
@@ -391,7 +408,7 @@ final class Bench implements Outbox, Store {
         return this;
     }
 
-    /** A follower acknowledges all up to {@code index} with the newest round. */
+    /** Delivers a follower's acknowledgement of all entries up to {@code index}, for the latest heartbeat round. */
     List<Sent> ack(int from, long index) {
         return ack(from, index, lastRound());
     }
@@ -400,7 +417,7 @@ final class Bench implements Outbox, Store {
         return receive(from, new AppendEntriesReply(status().currentTerm(), true, index, 0, 0, round, true, 300));
     }
 
-    /** Round of the last AppendEntries or chunk that was sent. */
+    /** Returns the heartbeat round of the last AppendEntries or snapshot chunk that was sent. */
     long lastRound() {
         for (int i = sent.size() - 1; i >= 0; i--) {
             if (sent.get(i).message() instanceof AppendEntries append) {
@@ -413,7 +430,7 @@ final class Bench implements Outbox, Store {
         return 0;
     }
 
-    /** AppendEntries of leader 2. */
+    /** Creates an AppendEntries message with node 2 as the leader. */
     static AppendEntries append(
             long term, long prevLogIndex, long prevLogTerm, List<Entry> entries, long leaderCommit) {
         long last = prevLogIndex + entries.size();
@@ -426,7 +443,7 @@ final class Bench implements Outbox, Store {
         return turn.status(GROUP);
     }
 
-    /** Terms of the saved log. */
+    /** Returns the term of each entry in the persisted log. */
     List<Long> savedTerms() {
         return log.stream().map(Entry::term).toList();
     }
@@ -439,7 +456,7 @@ final class Bench implements Outbox, Store {
         return hardState;
     }
 
-    /** The messages of one kind among {@code sent}. */
+    /** Returns the messages of the given type in {@code sent}. */
     static <M extends Message> List<M> only(Class<M> kind, List<Sent> sent) {
         return sent.stream()
                 .map(Sent::message)
@@ -454,7 +471,7 @@ final class Bench implements Outbox, Store {
         return found.get(0);
     }
 
-    // --- ports ---
+    // --- Outbox and Store implementation ---
 
     @Override
     public void send(int groupId, int to, Message message) {
@@ -521,6 +538,6 @@ final class Bench implements Outbox, Store {
 
     @Override
     public void close() {
-        // Nothing is open.
+        // There are no resources to release.
     }
 }

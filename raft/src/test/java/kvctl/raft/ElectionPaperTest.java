@@ -20,7 +20,10 @@ import kvctl.raft.Message.TimeoutNow;
 import kvctl.raft.RaftStatus.Role;
 import org.junit.jupiter.api.Test;
 
-/** Elections, sentence by sentence: Raft paper §5.1, §5.2, §5.4.1; thesis §3.10, §4.2.3, §9.6; HAZARDS R1, R10 to R14, R19, M7, D4. */
+/**
+ * Tests leader election against the statements of Raft paper §5.1, §5.2 and §5.4.1 and thesis §3.10, §4.2.3 and §9.6,
+ * and covers HAZARDS R1, R10 to R14, R19, M7, D4.
+ */
 class ElectionPaperTest {
     private static final RequestVote VOTE = new RequestVote(2, 2, 5, 1, false);
 
@@ -50,7 +53,10 @@ class ElectionPaperTest {
         assertThat(bench.savedHardState()).isEqualTo(new HardState(9, 0));
     }
 
-    /** "If a follower receives no communication over a period of time called the election timeout", it asks (§5.2, §9.6). */
+    /**
+     * "If a follower receives no communication over a period of time called the election timeout", it starts a pre-vote
+     * (§5.2, §9.6).
+     */
     @Test
     void aFollowerThatHearsNobodyAsksBeforeItStands() {
         Bench bench = new Bench(3).log(1, 1).term(1, 0).start();
@@ -134,7 +140,7 @@ class ElectionPaperTest {
         assertThat(bench.status().leaderId()).isEqualTo(2);
     }
 
-    // --- hazards ---
+    // --- rules from the hazards list ---
 
     @Test
     void R1_aVoteIsOnDiskBeforeItLeaves() {
@@ -202,7 +208,10 @@ class ElectionPaperTest {
         assertThat(bench.status().role()).isEqualTo(Role.LEADER);
     }
 
-    /** etcd-io/raft calls it a free stuck candidate: its term is ahead, so the leader's messages are refused. */
+    /**
+     * The "free stuck candidate" case of etcd-io/raft: a member with a higher term rejects the leader's messages, so
+     * the leader must adopt that term.
+     */
     @Test
     void R11_aMemberWhoseTermIsAheadBringsTheLeaderIntoItsTerm() {
         Bench bench = new Bench(3).start().lead();
@@ -285,7 +294,10 @@ class ElectionPaperTest {
                 .isTrue();
     }
 
-    /** A stranger's questions are answered: it may be a member that this replica has not heard of yet (thesis §4.1). */
+    /**
+     * Votes and acknowledgements from a non-member do not count. Its vote requests are still answered, because it may
+     * be a new member that this replica does not know about yet (thesis §4.1).
+     */
     @Test
     void R19_aStrangersAnswersCountNothing() {
         Bench bench = new Bench(3).start();
@@ -305,7 +317,10 @@ class ElectionPaperTest {
                 .isTrue();
     }
 
-    /** Its members would be whom the message says they are: two majorities that know nothing of each other. */
+    /**
+     * A replica created by a message would take its membership from that message, which could produce two disjoint
+     * majorities.
+     */
     @Test
     void M7_aMessageForAGroupThatIsNotHereMakesNoReplica() {
         Bench bench = new Bench(3).start();
@@ -326,7 +341,7 @@ class ElectionPaperTest {
         assertThat(refused.failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
     }
 
-    // --- a replica whose disk is older than its promises ---
+    // --- a recovering replica, whose disk has lost acknowledged data ---
 
     @Test
     void D4_aForgetfulReplicaNeitherVotesNorCampaignsNorCounts() {
@@ -354,7 +369,10 @@ class ElectionPaperTest {
         assertThat(reply.counts()).isTrue();
     }
 
-    /** The schedule that the simulator found: an old message of the fenced term's leader, whose log was still short then. */
+    /**
+     * Regression test for a schedule found by the simulator: a delayed message from the leader of the replica's old
+     * term reports a log that was still short, and must not end recovery.
+     */
     @Test
     void D4_anOldMessageOfTheFencedTermDoesNotMakeItCount() {
         Bench bench = new Bench(3).log(3).term(3, 2).forgetful().start();

@@ -17,9 +17,11 @@ import kvctl.raft.Message.ReadIndexReply;
 import kvctl.raft.Message.RequestVote;
 import org.junit.jupiter.api.Test;
 
-/** Reads at a follower, which asks its leader for a read index: thesis §6.4; HAZARDS C2, C3, C4, C11. */
+/**
+ * Tests linearizable follower reads, which obtain a read index from the leader (thesis §6.4; HAZARDS C2, C3, C4, C11).
+ */
 class FollowerReadTest {
-    /** Follows node 2 in term 1 and has applied two entries. */
+    /** Returns a replica that follows node 2 in term 1 and has applied two entries. */
     private static Bench follower() {
         Bench bench = new Bench(3).start();
         bench.receive(2, append(1, 0, 0, entries(1, 1, 1), 2));
@@ -62,7 +64,10 @@ class FollowerReadTest {
         assertThat(only(ReadIndex.class, bench.sent)).isEmpty();
     }
 
-    /** Those that came together share a question; an answer is for those that came before its question first left. */
+    /**
+     * Reads that arrive together share one ReadIndex request. A reply covers only the reads that arrived before its
+     * request was first sent.
+     */
     @Test
     void C2_anAnswerIsForThoseWhoCameBeforeTheQuestion() {
         Bench bench = follower();
@@ -84,7 +89,7 @@ class FollowerReadTest {
         assertThat(latest.answers).isZero();
     }
 
-    /** It goes by the newest question, whose answer holds for all before it. */
+    /** Only the newest ReadIndex request is retransmitted, because its reply also covers all earlier requests. */
     @Test
     void aQuestionWithoutAnAnswerIsAskedAgainOnTheBeat() {
         Bench bench = follower();
@@ -99,7 +104,7 @@ class FollowerReadTest {
         assertThat(only(ReadIndex.class, bench.pass(Bench.HEARTBEAT_MS))).isEmpty();
     }
 
-    /** What was answered to the process before this one says nothing of now. */
+    /** A reply to a ReadIndex request from before a restart says nothing about the current state. */
     @Test
     void C2_anAnswerToAnotherProcessesQuestionConfirmsNothing() {
         Bench bench = follower();
@@ -113,7 +118,10 @@ class FollowerReadTest {
         assertThat(read.isDone()).isTrue();
     }
 
-    /** A repeat has the same token: only a round that was begun after its arrival may answer it. */
+    /**
+     * A retransmitted ReadIndex request has the same token, but only a heartbeat round that started after its arrival
+     * may confirm it.
+     */
     @Test
     void C2_theLeaderBeginsARoundForEachQuestion() {
         Bench bench = new Bench(3).start().lead();
@@ -166,7 +174,7 @@ class FollowerReadTest {
         assertThat(silence.readHere().failure).as("no leader is known").isEqualTo(CompletionCallback.Failure.TOO_OLD);
     }
 
-    /** Its questions get lost, and the leader's heartbeats come. */
+    /** The follower's ReadIndex requests are lost, while the leader's heartbeats still arrive. */
     @Test
     void C11_aReadWithoutAnAnswerFailsAfterAnElectionTimeout() {
         Bench bench = follower();
@@ -240,7 +248,7 @@ class FollowerReadTest {
         assertThat(read.answers).isEqualTo(1);
     }
 
-    /** A question is a message of its term, which must be durable before. */
+    /** A ReadIndex request carries the current term, so that term must be durable before the request is sent. */
     @Test
     void R1_aQuestionInANewTermWaitsForTheDisk() {
         Bench bench = new Bench(3).start();
@@ -256,7 +264,7 @@ class FollowerReadTest {
                 .isInstanceOf(ReadIndex.class);
     }
 
-    /** A question changes nobody's vote, and a candidate of its term is no leader to ask. */
+    /** Granting a vote moves the follower to a new term that has no leader yet, so its pending reads fail. */
     @Test
     void C3_aVoteEndsWhatWasAskedOfTheLeaderBefore() {
         Bench bench = follower();

@@ -17,9 +17,12 @@ import kvctl.raft.Message.RequestVoteReply;
 import kvctl.raft.Message.TimeoutNow;
 import org.junit.jupiter.api.Test;
 
-/** What stands on clocks: leases (thesis §6.4.1) and the age of data; HAZARDS C4, C6, C7, C10, R14. */
+/**
+ * Tests the features that depend on clocks: leader leases (thesis §6.4.1) and staleness bounds (HAZARDS C4, C6, C7,
+ * C10, R14). It also covers leader-acknowledged writes.
+ */
 class LeaseTest {
-    /** Of 300 ms, less a tenth and what is rounded. */
+    /** The lease duration: the 300 ms election timeout minus 10% for clock drift and 2 ms for rounding. */
     private static final long LEASE_MS = 268;
 
     private static Bench leader() {
@@ -68,7 +71,10 @@ class LeaseTest {
         assertThat(bench.readsUnderLease()).isTrue();
     }
 
-    /** Nodes may have different settings; the one that votes first counts. */
+    /**
+     * Nodes may have different election timeouts. The follower that would vote soonest determines the length of the
+     * lease.
+     */
     @Test
     void C6_aLeaseIsAsLongAsAllWhoAnswerRefuseVotes() {
         Bench bench = leader();
@@ -81,7 +87,7 @@ class LeaseTest {
         assertThat(bench.readsUnderLease()).isFalse();
     }
 
-    /** The message may start an election long after, whoever hears this leader (C7). */
+    /** A delayed TimeoutNow can start an election much later, even while followers still hear from this leader (C7). */
     @Test
     void R14_C7_whoHasSentTimeoutNowHasNoLeaseInThatTerm() {
         Bench bench = leader();
@@ -102,7 +108,7 @@ class LeaseTest {
         assertThat(bench.readsUnderLease()).as("in another term").isTrue();
     }
 
-    /** The clock of the timers leaves out what the process stood still for; a lease does not. */
+    /** The timer clock excludes process pauses, but the lease must include them. */
     @Test
     void C7_timeThatWasNotCountedEndsALease() {
         Bench bench = leader();
@@ -120,9 +126,9 @@ class LeaseTest {
         assertThat(bench.readsUnderLease()).isFalse();
     }
 
-    // --- what it stands on: nobody who heard the leader votes for another one ---
+    // --- the basis of the lease: a replica that recently heard from the leader does not vote ---
 
-    /** A restarted replica does not know whom it heard just before. */
+    /** A restarted replica cannot know whether it heard from a leader just before the restart. */
     @Test
     void C6_aRestartedReplicaRefusesVotesForAShortestElectionTimeout() {
         for (long term : new long[] {0, 1}) {
@@ -145,7 +151,10 @@ class LeaseTest {
         assertThat(one(RequestVoteReply.class, later.go().turn()).voteGranted()).isTrue();
     }
 
-    /** Somebody else's newer term makes it forget who leads, not that it has heard him. */
+    /**
+     * A higher term from another node clears the known leader, but does not end the period in which the replica refuses
+     * to vote.
+     */
     @Test
     void C6_whoHeardALeaderRefusesVotesInNewerTermsToo() {
         Bench bench = new Bench(3).start();
@@ -157,9 +166,12 @@ class LeaseTest {
         assertThat(bench.receive(3, new RequestVote(6, 3, 1, 1, false))).isEmpty();
     }
 
-    // --- the age of data ---
+    // --- staleness bounds ---
 
-    /** The time of the question counts, not that of the answer, and by the fastest clock there may be. */
+    /**
+     * The age of the data is measured from when the ReadIndex request was sent, not from the reply, and assumes the
+     * fastest permitted clock.
+     */
     @Test
     void C10_aFollowerKnowsHowOldItsDataIsAsOfItsLastQuestion() {
         Bench bench = new Bench(3).start();
@@ -190,7 +202,7 @@ class LeaseTest {
         assertThat(bench.recency()).isEqualTo(new ReadFreshness(90, 102, true));
     }
 
-    /** What it had applied is in its log, but maybe not in its state any more. */
+    /** After a restart, previously applied entries are still in the log but may be missing from the state machine. */
     @Test
     void C4_aRestartedReplicaSaysThatItMayLackWhatItHad() {
         Bench bench = new Bench(3).log(1, 1, 1).term(1, 0).start();
@@ -227,7 +239,10 @@ class LeaseTest {
         assertThat(accepted.answers).isEqualTo(1);
     }
 
-    /** An earlier one may have decided to give the shard away. */
+    /**
+     * A new leader must first apply the entries of earlier terms, because a previous leader may have migrated the shard
+     * to another group.
+     */
     @Test
     void aNewLeaderAcceptsNothingAloneUntilItKnowsWhatWasDecided() {
         Bench bench = new Bench(3).start().lead();
