@@ -23,18 +23,21 @@ import kvctl.raft.Message.TimeoutNow;
 import kvctl.raft.RaftStatus.Role;
 import org.junit.jupiter.api.Test;
 
-/** Changes of members: Raft paper §6, thesis §4; HAZARDS M1 to M10, D11. */
+/** Tests membership changes and joint consensus (Raft paper §6, thesis §4; HAZARDS M1 to M10, D11). */
 class MembersPaperTest {
     private static final long REPLICA = 7;
 
-    /** Of nodes 1 to 3, in term 1, with its first entry committed. */
+    /** Returns the leader of nodes 1 to 3 in term 1, with its no-op entry committed. */
     private static Bench leader() {
         Bench bench = new Bench(3).start().lead();
         bench.ack(2, 1);
         return bench;
     }
 
-    /** The same, on its way from voters 1,2,3 to 1,4,5; the entry that says so is the last one. */
+    /**
+     * Returns a leader in joint consensus between voters 1,2,3 and 1,4,5. The joint configuration is the last entry in
+     * its log.
+     */
     private static Bench joint() {
         Bench bench = leader();
         bench.change(now -> now.adding(4, REPLICA).adding(5, REPLICA));
@@ -50,7 +53,7 @@ class MembersPaperTest {
         return now.towards(next);
     }
 
-    // --- one step at a time ---
+    // --- one change at a time ---
 
     @Test
     void M1_aChangeBeginsWhenTheOneBeforeIsCommittedAndAnEntryOfTheLeadersOwnTerm() {
@@ -84,7 +87,7 @@ class MembersPaperTest {
         assertThat(bench.change(now -> now.removing(5)).failure).isNull();
     }
 
-    /** The leader before stopped between the two halves of a change. */
+    /** The previous leader stopped while the group was in joint consensus. */
     @Test
     void M1_theNextLeaderEndsTheJointState() {
         Members first = Members.of(List.of(1, 2, 3));
@@ -96,7 +99,7 @@ class MembersPaperTest {
         assertThat(bench.status().commitIndex()).isEqualTo(4);
     }
 
-    // --- both majorities ---
+    // --- joint consensus requires both majorities ---
 
     @Test
     void M2_aJointConfigurationElectsWithBothMajorities() {
@@ -151,7 +154,7 @@ class MembersPaperTest {
         assertThat(bench.status().role()).isEqualTo(Role.FOLLOWER);
     }
 
-    /** A forgetful voter is missing in both majorities that it belongs to (HAZARDS D4). */
+    /** A recovering voter counts toward neither the old nor the new majority (HAZARDS D4). */
     @Test
     void M2_aForgetfulVoterIsPartOfNeitherMajority() {
         Bench bench = leader();
@@ -168,7 +171,7 @@ class MembersPaperTest {
         assertThat(bench.status().commitIndex()).isEqualTo(3);
     }
 
-    // --- from when on ---
+    // --- when a configuration takes effect ---
 
     @Test
     void M3_membersAreInForceFromTheirEntryOnCommittedOrNot() {
@@ -223,7 +226,10 @@ class MembersPaperTest {
         assertThat(bench.status().role()).isEqualTo(Role.PRE_CANDIDATE);
     }
 
-    /** It votes all the same: who asks may know that it has become a voter, and may need it. */
+    /**
+     * A learner still grants votes, because the candidate may know that the learner has been promoted and may need its
+     * vote.
+     */
     @Test
     void M4_aLearnerDoesNotStandForElection() {
         Members members = new Members(
@@ -250,7 +256,10 @@ class MembersPaperTest {
         assertThat(only(TimeoutNow.class, bench.sent)).isEmpty();
     }
 
-    /** The seed that found it: the leader and an empty replica were both voters, and neither could elect the other. */
+    /**
+     * Regression test for a simulator finding: the leader and an empty replica were both voters, and neither could
+     * elect the other.
+     */
     @Test
     void M5_noReplicaVotesThatHasNotHeardThatItIsAMember() {
         Bench bench = leader();
@@ -263,7 +272,7 @@ class MembersPaperTest {
         assertThat(bench.change(now -> now.promoting(4)).failure).isNull();
     }
 
-    // --- a leader that goes ---
+    // --- removing the leader ---
 
     @Test
     void M5_aRemovedLeaderLeadsUntilThatIsCommittedAndDoesNotCountItself() {
@@ -290,7 +299,7 @@ class MembersPaperTest {
         assertThat(bench.sent).as("it disturbs nobody").hasSize(sent);
     }
 
-    /** It may be the only one that holds all: thesis §4.2.2. */
+    /** A voter whose removal is uncommitted may be the only one that has all entries (thesis §4.2.2). */
     @Test
     void M5_whoIsRemovedByAnEntryThatIsNotCommittedMayStillBeElected() {
         Members first = Members.of(List.of(1, 2, 3));
@@ -311,9 +320,9 @@ class MembersPaperTest {
         assertThat(bench.status().role()).isEqualTo(Role.FOLLOWER);
     }
 
-    // --- who is who ---
+    // --- replica identity ---
 
-    /** Node 1 was wiped: what it holds now may be less than what it had acknowledged, and its votes are forgotten. */
+    /** Node 1 was wiped, so it has lost its votes and may have fewer entries than it had acknowledged. */
     @Test
     void D11_M6_anotherReplicaOfANodeCountsOnlyWhenTheMembersNameIt() {
         Bench bench = new Bench(3).joining(REPLICA).start();
@@ -361,7 +370,7 @@ class MembersPaperTest {
         assertThatThrownBy(() -> Members.of(List.of(1)).removing(1)).hasMessage("node 1 is the last voter");
     }
 
-    /** An answer of the replica that the node had before comes late: it must not make the new one count. */
+    /** A delayed reply from the node's previous replica must not make its replacement count toward the quorum. */
     @Test
     void D11_aLateAnswerOfALostReplicaDoesNotMakeTheNewOneCount() {
         Bench bench = leader();
@@ -376,7 +385,7 @@ class MembersPaperTest {
         assertThat(answer.isDone()).isTrue();
     }
 
-    // --- in the log and in the state ---
+    // --- membership in the log and in the applied state ---
 
     @Test
     void M8_aChangeThatIsCutOffWithTheLogsEndNeverWas() {
@@ -422,14 +431,17 @@ class MembersPaperTest {
         assertThat(bench.members()).isEqualTo("1,2,3,4");
     }
 
-    /** In one chunk, up to entry 8 of term 2. */
+    /** Returns a single-chunk snapshot whose last included entry has index 8 and term 2. */
     private static InstallSnapshot snapshot() {
         CRC32C digest = new CRC32C();
         digest.update('x');
         return new InstallSnapshot(3, 2, 8, 2, 1, 0, new byte[] {'x'}, true, (int) digest.getValue(), 1);
     }
 
-    /** They come in the same turn as the snapshot, and are committed already. */
+    /**
+     * A committed configuration entry that follows the snapshot arrives in the same event-loop iteration as the
+     * snapshot.
+     */
     @Test
     void M8_aSnapshotDoesNotHideTheMembersBehindIt() {
         Bench bench = new Bench(3).start();
@@ -442,7 +454,10 @@ class MembersPaperTest {
         assertThat(bench.kept).isEqualTo(next);
     }
 
-    /** The node passes other voters by now, since it has heard of a change that this log does not hold yet. */
+    /**
+     * The node restarts with different configured voters, because it has learned of a membership change that is not in
+     * this replica's log yet. The stored membership takes precedence.
+     */
     @Test
     void M8_whoBeganTheGroupIsAskedOfTheNodeOnlyOnce() {
         Bench bench = new Bench(3).start();

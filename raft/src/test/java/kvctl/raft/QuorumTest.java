@@ -9,11 +9,15 @@ import java.util.function.IntToLongFunction;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
-/** Majorities of one set of voters and of two at once, against counting on one's fingers (paper §6; HAZARDS M2). */
+/** Checks simple and joint quorums against a brute-force count of votes (paper §6; HAZARDS M2). */
 class QuorumTest {
     private static final int NODES = 7;
 
-    /** @param votes bit n: node n says yes */
+    /**
+     * Returns true if more than half of the members voted yes.
+     *
+     * @param votes a bit mask in which bit n is set if node n voted yes
+     */
     private static boolean isMajority(List<Integer> members, int votes) {
         int yes = 0;
         for (int member : members) {

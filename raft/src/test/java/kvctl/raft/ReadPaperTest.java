@@ -11,7 +11,7 @@ import kvctl.raft.Message.AppendEntries;
 import kvctl.raft.Message.AppendEntriesReply;
 import org.junit.jupiter.api.Test;
 
-/** Linearizable reads: Raft paper §8, thesis §6.4; HAZARDS R3, C1-C4. */
+/** Tests linearizable reads on the leader (Raft paper §8, thesis §6.4; HAZARDS R3, C1-C4). */
 class ReadPaperTest {
 
     /** "A leader must check whether it has been deposed before processing a read-only request." (§8) */
@@ -28,7 +28,10 @@ class ReadPaperTest {
         assertThat(read.isDone()).isTrue();
     }
 
-    /** "A leader has the Leader Completeness Property, but at the start of its term it may not know which are committed." (§8) */
+    /**
+     * A leader has all committed entries, but at the start of its term it may not know which entries those are (paper
+     * §8).
+     */
     @Test
     void C1_R3_aReadWaitsForTheTermsNoop() {
         Bench bench = new Bench(3).log(1).term(1, 0).start().lead();
@@ -66,8 +69,9 @@ class ReadPaperTest {
     }
 
     /**
-     * Found by the simulator: a server leads term 4 and again term 5. A late message of term 4, of a high round, is refused in
-     * term 5; taken for an answer of that round, it confirmed reads of the deposed leader ever after.
+     * Regression test for a simulator finding. A server leads term 4 and then term 5. A follower in term 5 rejects a
+     * delayed term 4 message that has a high heartbeat round. If the rejection counted as an acknowledgement of that
+     * round, it would keep confirming reads even after the leader was deposed.
      */
     @Test
     void C2_theRefusalOfAnOldTermsMessageConfirmsNothing() {

@@ -21,7 +21,10 @@ import kvctl.raft.Message.RequestVote;
 import kvctl.raft.Message.RequestVoteReply;
 import org.junit.jupiter.api.Test;
 
-/** Log replication, sentence by sentence: Raft paper §5.3, §5.4.2, §5.5; thesis §10.2; HAZARDS R2 to R9, R16, A1. */
+/**
+ * Tests log replication against the statements of Raft paper §5.3, §5.4.2 and §5.5 and thesis §10.2, and covers HAZARDS
+ * R2 to R9, R16, A1.
+ */
 class ReplicationPaperTest {
 
     /** "The leader appends the command to its log as a new entry, then issues AppendEntries RPCs in parallel." (§5.3) */
@@ -65,7 +68,10 @@ class ReplicationPaperTest {
         assertThat(bench.machine.applied).containsExactly("1:1", "2:1");
     }
 
-    /** On a quiet cluster that future RPC is the next heartbeat, and replicas would be behind until then. */
+    /**
+     * On an idle cluster, followers would learn the new commit index only from the next heartbeat, and would lag until
+     * then.
+     */
     @Test
     void aCommitThatNothingFollowsCanBeToldAtOnce() {
         Bench bench = new Bench(3).start().lead();
@@ -191,7 +197,10 @@ class ReplicationPaperTest {
         assertThat(answer.isDone()).isTrue();
     }
 
-    /** The follower's disk was the faster one: with the leader's it would be a majority, but that has not answered. */
+    /**
+     * The follower saves the entry before the leader does. The two copies would form a majority, but the leader's copy
+     * is not durable yet.
+     */
     @Test
     void R7_anAcknowledgementThatComesBeforeTheLeadersOwnSaveDoesNotCommit() {
         Bench bench = new Bench(3).start().lead();
@@ -271,7 +280,10 @@ class ReplicationPaperTest {
         assertThat(questions).isLessThanOrEqualTo(4);
     }
 
-    /** The simulator's first safety finding: what was proven under one leader says nothing about the next one's log. */
+    /**
+     * Regression test for a simulator finding: a log match verified with one leader says nothing about the next
+     * leader's log.
+     */
     @Test
     void R6_aCandidateThatBecomesAFollowerAcknowledgesOnlyWhatTheNewLeaderProved() {
         Bench bench = new Bench(3).start();
@@ -283,7 +295,7 @@ class ReplicationPaperTest {
         assertThat(reply.matchIndex()).isEqualTo(2);
     }
 
-    // --- waiters ---
+    // --- proposal callbacks ---
 
     @Test
     void R16_aProposalThatIsOverwrittenIsReportedAsUnknown() {
@@ -296,7 +308,10 @@ class ReplicationPaperTest {
         assertThat(bench.machine.applied).containsExactly("2:2");
     }
 
-    /** Found by the simulator: a leader paused, and woke to a new leader's snapshot and entries in one batch. */
+    /**
+     * Regression test for a simulator finding: a paused leader resumes and receives a new leader's snapshot and entries
+     * in one batch.
+     */
     @Test
     void R16_aProposalThatASnapshotSkipsIsReportedAsUnknown() {
         Bench bench = new Bench(3).start().lead();
@@ -334,7 +349,7 @@ class ReplicationPaperTest {
         assertThat(read.answers).isEqualTo(1);
     }
 
-    // --- bounds ---
+    // --- resource limits ---
 
     @Test
     void A1_uncommittedEntriesAreBoundedAlsoAcrossTerms() {
@@ -377,7 +392,10 @@ class ReplicationPaperTest {
                 .toList();
     }
 
-    /** Found by the simulator: a window full of lost messages must not hide that their entries are dropped meanwhile. */
+    /**
+     * Regression test for a simulator finding: a full in-flight window of lost messages must not stop the leader from
+     * noticing that the follower's next entries have been compacted.
+     */
     @Test
     void S6_aFollowerWhoseMessagesAreLostGetsASnapshotWhenItsEntriesAreDropped() {
         RaftConfig.Limits limits =
@@ -393,18 +411,21 @@ class ReplicationPaperTest {
         assertThat(bench.sent).anyMatch(sent -> sent.to() == 2 && sent.message() instanceof Message.InstallSnapshot);
     }
 
-    /** A majority came back with older disks and went on: this replica has committed what its leader has not (§5.4.3). */
+    /**
+     * A majority restarted from outdated disks and continued, so this replica has committed entries that the new leader
+     * does not have (paper §5.4.3).
+     */
     @Test
     void D20_aReplicaFollowsNoLeaderThatContradictsWhatItHasCommitted() {
         for (AppendEntries other : List.of(
-                append(3, 2, 2, List.of(), 2), // the entry before
-                append(3, 1, 1, entries(2, 3), 2), // an entry
+                append(3, 2, 2, List.of(), 2), // conflicting previous entry
+                append(3, 1, 1, entries(2, 3), 2), // conflicting new entry
                 append(
                         3,
                         1,
                         1,
                         List.of(Entry.command(2, 1, "other".getBytes(UTF_8))),
-                        2))) { // made by two leaders of a term
+                        2))) { // same index and term, different content
             Bench bench = new Bench(3).start();
             bench.receive(2, append(1, 0, 0, entries(1, 1, 1), 2));
             assertThat(bench.receive(2, other)).as("%s", other).isEmpty();
@@ -425,7 +446,10 @@ class ReplicationPaperTest {
         }
     }
 
-    /** Its state may lack what the log has; no leader is needed to know that this much was committed. */
+    /**
+     * The state machine may lag behind the log, and the commit index on disk lets the replica catch up without a
+     * leader.
+     */
     @Test
     void D20_whatTheDiskKnowsToBeCommittedIsAppliedAtTheStartAndNeverReplaced() {
         Bench bench = new Bench(3).log(1, 1, 1).committed(2).start();
@@ -435,7 +459,10 @@ class ReplicationPaperTest {
         assertThat(bench.savedTerms()).containsExactly(1L, 1L, 1L);
     }
 
-    /** Two histories may have the same terms, so that terms alone prove no match. */
+    /**
+     * Two diverged logs can have the same terms, so the leader's probe repeats an entry to let the follower compare its
+     * content.
+     */
     @Test
     void D20_theEntryThatShouldMatchIsSentAgain() {
         Bench bench = new Bench(3).log(1, 1, 1).start().lead();

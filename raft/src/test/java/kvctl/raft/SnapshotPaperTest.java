@@ -20,12 +20,15 @@ import kvctl.raft.Message.InstallSnapshot;
 import kvctl.raft.Message.InstallSnapshotReply;
 import org.junit.jupiter.api.Test;
 
-/** Snapshots: Raft paper §7; HAZARDS S3 to S12. */
+/** Tests log compaction and snapshot transfer (Raft paper §7; HAZARDS S3 to S12). */
 class SnapshotPaperTest {
     private static final RaftConfig.Limits TINY =
             RaftConfig.Limits.DEFAULT.withSnapshots(3, 1 << 20, 1).withChunkBytes(4);
 
-    /** One chunk of leader 2's snapshot of "x,y" up to {@code index}. */
+    /**
+     * Creates one chunk of a snapshot from leader 2. The whole snapshot has the content "x,y" and ends at
+     * {@code index}.
+     */
     private static InstallSnapshot chunk(
             long index, long term, long transferId, String data, int offset, boolean done) {
         byte[] all = "x,y".getBytes(UTF_8);
@@ -64,7 +67,7 @@ class SnapshotPaperTest {
                 .isEqualTo(21);
     }
 
-    /** A few large commands fill a disk, too. */
+    /** The log also needs a limit in bytes, because a few large commands can fill a disk. */
     @Test
     void S12_theLogsPrefixIsDroppedWhenItHasGrownInBytes() {
         int most = 1_000;
@@ -79,7 +82,10 @@ class SnapshotPaperTest {
         assertThat(bench.savedStart().index()).isGreaterThanOrEqualTo(18);
     }
 
-    /** Entries 6 and later are dropped and nowhere else: a state that ends before them can't have been this replica's. */
+    /**
+     * Compacted entries exist only in the applied state, so a state that ends before the log start cannot belong to
+     * this replica.
+     */
     @Test
     void S8_aLogThatBeginsBehindTheStateIsRefusedAtTheStart() {
         Bench bench = new Bench(1, TINY).start();
@@ -106,7 +112,7 @@ class SnapshotPaperTest {
         assertThat(bench.machine.applied).containsExactly("x", "y");
     }
 
-    /** "Discard the entire log." (Fig. 13) */
+    /** If no log entry matches the snapshot's last included entry, "discard the entire log" (Raft paper, Figure 13). */
     @Test
     void S3_anotherLogIsDropped() {
         Bench bench = new Bench(3).log(1, 1, 1, 1).term(2, 0).start();
@@ -150,7 +156,7 @@ class SnapshotPaperTest {
         assertThat(bench.machine.applied).containsExactly("x", "y");
     }
 
-    /** A leader of term 2 whose log begins behind entry 18 or so. */
+    /** Returns a leader that has committed 20 entries and compacted most of them. Follower 3 has acknowledged none. */
     private static Bench compactedLeader(RaftConfig.Limits limits) {
         Bench bench = new Bench(3, limits).start().lead();
         bench.ack(2, 1);
@@ -182,7 +188,10 @@ class SnapshotPaperTest {
         assertThat(append.entries()).isNotEmpty();
     }
 
-    /** However many gigabytes it is and however much is written meanwhile: one copy is enough, and the log stays short. */
+    /**
+     * A single snapshot must suffice, however large it is and however much is written during the transfer, and the
+     * in-memory log must stay short.
+     */
     @Test
     void S6_S12_whatIsWrittenWhileASnapshotIsSentFollowsItAndIsNotInMemory() {
         int most = 2_000;
@@ -210,7 +219,10 @@ class SnapshotPaperTest {
         assertThat(only(InstallSnapshot.class, bench.sent)).hasSize(chunks);
     }
 
-    /** It is sent no more at a time than it applies in a turn: the rest would pile up in its memory. */
+    /**
+     * After a snapshot, each message contains no more entries than the follower applies in one iteration, because the
+     * rest would accumulate in its memory.
+     */
     @Test
     void A1_aFollowerIsSentWhatFollowsItsSnapshotNoFasterThanItAppliesIt() {
         int applyBytes = 2 * Entry.noop(1, 1).sizeBytes() + 2;
@@ -227,7 +239,10 @@ class SnapshotPaperTest {
         assertThat(next.entries()).hasSizeBetween(1, 2);
     }
 
-    /** It has installed the snapshot and answers heartbeats, but its disk takes no more: the leader's must not fill for that. */
+    /**
+     * The follower has installed the snapshot and answers heartbeats, but its disk is full. Retaining entries for it
+     * must not fill the leader's disk as well.
+     */
     @Test
     void A1_nothingMoreIsKeptForAFollowerThatTakesNoneOfIt() {
         Bench bench = compactedLeader(TINY);
@@ -243,7 +258,10 @@ class SnapshotPaperTest {
                 .isGreaterThan(first.lastIncludedIndex());
     }
 
-    /** Up to many times the log, which has its limit; then another snapshot is less than what follows the first. */
+    /**
+     * Retained entries are limited to a multiple of the log's size limit. Beyond that, the follower is sent a new
+     * snapshot instead.
+     */
     @Test
     void A1_whatIsKeptForAFollowerHasALimitInBytes() {
         Bench bench = compactedLeader(RaftConfig.Limits.DEFAULT.withSnapshots(3, 100, 1));
@@ -256,7 +274,10 @@ class SnapshotPaperTest {
         assertThat(lastChunk(bench).lastIncludedIndex()).isGreaterThan(first.lastIncludedIndex());
     }
 
-    /** One view of one index, read a chunk per turn, and everything else goes on in between. */
+    /**
+     * The snapshot is a fixed view at one index and is read one chunk per iteration, while heartbeats and applying
+     * entries continue.
+     */
     @Test
     void S11_aTransferHoldsUpNeitherHeartbeatsNorApplies() {
         Bench bench = compactedLeader(TINY.withChunkBytes(1));
@@ -306,7 +327,10 @@ class SnapshotPaperTest {
         assertThat(again.data()).isEqualTo(second.data());
     }
 
-    /** Its disk may have been busy with what it has received: gigabytes are not sent again for that. */
+    /**
+     * A follower may be unresponsive because its disk is busy with received chunks. That must not cause gigabytes to be
+     * sent again.
+     */
     @Test
     void S6_aFollowerThatWasSilentForAWhileGoesOnWhereItWas() {
         Bench bench = compactedLeader(TINY);
@@ -322,7 +346,7 @@ class SnapshotPaperTest {
         assertThat(lastChunk(bench).offset()).isEqualTo(4);
     }
 
-    /** Each open one holds memory: of many groups that a node copies, some wait for their turn. */
+    /** Each open snapshot pins memory, so when many followers need one, some of them must wait. */
     @Test
     void A1_fewSnapshotsAreSentAtATime() {
         Bench bench = new Bench(11, TINY).start().lead();
@@ -336,7 +360,10 @@ class SnapshotPaperTest {
         assertThat(receiversOfSnapshots(bench, 7)).as("the next one's turn").containsExactly(7, 8, 9, 10, 11);
     }
 
-    /** After some heartbeats, where followers up to that one have everything. */
+    /**
+     * Runs several heartbeats in which followers 2 to {@code lastCaughtUp} acknowledge the whole log, and returns the
+     * followers that have been sent snapshot chunks.
+     */
     private static Set<Integer> receiversOfSnapshots(Bench bench, int whole) {
         for (int i = 0; i < 20; i++) {
             for (int follower = 2; follower <= 11; follower++) {
@@ -350,7 +377,10 @@ class SnapshotPaperTest {
                 .collect(Collectors.toCollection(TreeSet::new));
     }
 
-    /** The follower has the first piece, which the leader does not know, and is back when there is a newer snapshot. */
+    /**
+     * The follower has received the first chunk, but its acknowledgement was lost. When it responds again, the leader
+     * has a newer snapshot.
+     */
     @Test
     void S10_aTransferThatWasGivenUpIsGoneOnWithUnderAnotherNumber() {
         Bench bench = compactedLeader(TINY);
@@ -452,7 +482,10 @@ class SnapshotPaperTest {
         assertThat(bench.order.get(1)).isInstanceOf(AppendEntriesReply.class);
     }
 
-    /** Entries and the snapshot that covers some of them in one batch: only what is in the log then is acknowledged. */
+    /**
+     * If entries and a snapshot that covers some of them arrive in one batch, the follower acknowledges only what is in
+     * its log afterwards.
+     */
     @Test
     void S3_aSnapshotInTheSameBatchAsEntriesDoesNotOverstateTheMatch() {
         Bench bench = new Bench(3).term(3, 0).start();

@@ -6,7 +6,7 @@ import java.util.List;
 import kvctl.raft.RaftStatus.Stretch;
 import org.junit.jupiter.api.Test;
 
-/** A log told by its terms. */
+/** Tests how {@link RaftLog} summarizes its entries as runs of the same term. */
 class StretchesTest {
     private final RaftLog log = new RaftLog(new Store.LogStart(10, 2), List.of(), Members.of(List.of(1)));
 
