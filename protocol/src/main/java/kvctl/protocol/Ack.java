@@ -2,14 +2,20 @@ package kvctl.protocol;
 
 import java.util.Locale;
 
-/** When a write is acknowledged. */
+/**
+ * The acknowledgement level of a write, which determines how durable the write is when the client receives the
+ * response.
+ */
 public enum Ack {
-    /** When it is on the disks of a majority, and applied. */
+    /** The write is acknowledged once it is on disk on a majority of the replicas and has been applied. */
     QUORUM,
-    /** As soon as it is on the leader's own disk: it is lost if another replica takes over before it has it. */
+    /**
+     * The write is acknowledged as soon as it is on the leader's disk. It is lost if a replica that has not received it
+     * yet becomes leader.
+     */
     LEADER;
 
-    /** Reads {@code quorum} or {@code leader}; null if it is neither. */
+    /** Parses {@code quorum} or {@code leader}, ignoring case. Returns null for any other text. */
     public static Ack of(String word) {
         return switch (word.toLowerCase(Locale.ROOT)) {
             case "quorum" -> QUORUM;

@@ -5,32 +5,38 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 
 /**
- * One build of kvctl. The number alone does not tell builds apart, since most commits leave it as it is.
+ * Identifies a build of kvctl by its release version and Git commit. The version alone does not distinguish builds,
+ * because most commits do not change it.
  *
- * @param number of the release, such as {@code 0.1.0}
- * @param commit the first digits of its commit, with {@code -dirty} if files were changed since; empty if it is not known
+ * @param version the release version, such as {@code 0.1.0}
+ * @param commit the abbreviated commit hash, followed by {@code -dirty} if there were uncommitted changes; empty if
+ *     unknown
  */
 public record Build(String number, String commit) {
     private static final int DIGITS = 8;
     private static final int ALL_DIGITS = 40;
 
-    /** The build that is running. */
+    /** The build of kvctl that this JVM is running. */
     public static final Build THIS = new Build(ownNumber(), ownCommit());
 
-    /** The build with that {@link #name}; older releases name themselves by their number alone. */
+    /**
+     * Parses a build name in the format of {@link #name}. Older releases report only their version, in which case the
+     * commit is empty.
+     */
     public static Build named(String name) {
         int plus = name.indexOf('+');
         return plus < 0 ? new Build(name, "") : new Build(name.substring(0, plus), name.substring(plus + 1));
     }
 
-    /** Number and commit in one word, such as {@code 0.1.0+28bc628d}. */
+    /** Returns the version and the commit as a single token, such as {@code 0.1.0+28bc628d}. */
     public String name() {
         return commit.isEmpty() ? number : number + "+" + commit;
     }
 
     private static String ownNumber() {
         String version = Build.class.getPackage().getImplementationVersion();
-        return version == null ? "0.1.0-dev" : version; // Classes that are in no jar.
+        // The version is null if the classes were not loaded from a jar.
+        return version == null ? "0.1.0-dev" : version;
     }
 
     private static String ownCommit() {
@@ -41,7 +47,13 @@ public record Build(String number, String commit) {
         }
     }
 
-    /** @param file as the build or {@code git archive} filled it in; in a plain copy of the sources, neither did */
+    /**
+     * Extracts the abbreviated commit hash and any {@code -dirty} suffix from the commit resource. Returns an empty
+     * string if the resource contains no hash.
+     *
+     * @param content the text of the resource, which the build or {@code git archive} fills in; in a plain copy of the
+     *     sources it is still a placeholder
+     */
     static String commitIn(String file) {
         String line = file.strip();
         return line.length() < ALL_DIGITS ? "" : line.substring(0, DIGITS) + line.substring(ALL_DIGITS);

@@ -8,10 +8,9 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Reads what {@link BytesWriter} wrote, from a part of an array. Whatever the bytes are, a method gives a value or
- * throws
- * {@link ProtocolException}, and allocates no more than the bytes at hand justify. Every value has one form only: an
- * overlong varint is refused. Not thread-safe.
+ * Decodes the values that {@link BytesWriter} encodes, from a range of a byte array. For any input, a method either
+ * returns a value or throws {@link ProtocolException}, and it never allocates more memory than the remaining input
+ * justifies. Each value has exactly one valid encoding, so an overlong varint is rejected. Not thread-safe.
  */
 public final class BytesReader {
     private final byte[] bytes;
@@ -22,7 +21,10 @@ public final class BytesReader {
         this(bytes, 0, bytes.length);
     }
 
-    /** Reads {@code bytes[from..to)}, which must not change meanwhile. */
+    /**
+     * Creates a reader of {@code bytes[from..limit)}. The array is not copied and must not be modified while it is
+     * being read.
+     */
     public BytesReader(byte[] bytes, int from, int to) {
         if (from < 0 || to < from || to > bytes.length) {
             throw new IllegalArgumentException("no such part: " + from + ".." + to + " of " + bytes.length);
@@ -36,7 +38,7 @@ public final class BytesReader {
         return to - at;
     }
 
-    /** Refuses bytes after the last field. */
+    /** Checks that all input has been consumed, and throws if there are trailing bytes after the last field. */
     public void end() throws ProtocolException {
         if (at != to) {
             throw new ProtocolException((to - at) + " bytes too many at the end of a message");
@@ -87,7 +89,7 @@ public final class BytesReader {
         }
     }
 
-    /** A varint from 0 to {@code max}. */
+    /** Reads a varint and checks that it is between 0 and {@code max}, inclusive. */
     public int varint(int max) throws ProtocolException {
         long value = varint();
         if (value < 0 || value > max) {
@@ -96,7 +98,10 @@ public final class BytesReader {
         return (int) value;
     }
 
-    /** A varint that is the number of items to follow, each of at least {@code itemMinBytes} bytes. */
+    /**
+     * Reads the length of a list as a varint, and checks that the remaining input can hold that many items of at least
+     * {@code itemMinBytes} bytes each.
+     */
     public int count(int itemMinBytes) throws ProtocolException {
         long value = varint();
         if (value < 0 || value > remaining() / itemMinBytes) {
@@ -106,17 +111,23 @@ public final class BytesReader {
         return (int) value;
     }
 
-    /** Reads one item of a list. */
+    /** Decodes one item of a list. */
     interface Item<T> {
         T read(BytesReader in) throws ProtocolException;
     }
 
-    /** Count as a varint, then the items, each of at least {@code itemMinBytes} bytes. */
+    /**
+     * Reads a list, encoded as a varint count followed by the items. Each item occupies at least {@code itemMinBytes}
+     * bytes.
+     */
     <T> List<T> list(int itemMinBytes, Item<T> item) throws ProtocolException {
         return list(itemMinBytes, Integer.MAX_VALUE, item);
     }
 
-    /** As above, at most so many. */
+    /**
+     * Reads a list, encoded as a varint count followed by the items, and rejects it if it has more than
+     * {@code maxCount} items.
+     */
     <T> List<T> list(int itemMinBytes, int most, Item<T> item) throws ProtocolException {
         int count = count(itemMinBytes);
         if (count > most) {
@@ -129,26 +140,26 @@ public final class BytesReader {
         return items;
     }
 
-    /** A varint that is an {@code int} and not negative. */
+    /** Reads a varint that must fit into a non-negative {@code int}. */
     int id() throws ProtocolException {
         return varint(Integer.MAX_VALUE);
     }
 
-    /** Length as a varint, then that many bytes, copied. */
+    /** Reads a byte string that is prefixed with its length as a varint, and returns a copy of it. */
     public byte[] bytes() throws ProtocolException {
         int length = count(1);
         at += length;
         return Arrays.copyOfRange(bytes, at - length, at);
     }
 
-    /** Exactly {@code length} bytes, copied. */
+    /** Reads exactly {@code length} bytes, with no length prefix, and returns a copy of them. */
     public byte[] raw(int length) throws ProtocolException {
         need(length);
         at += length;
         return Arrays.copyOfRange(bytes, at - length, at);
     }
 
-    /** Length as a varint, then UTF-8. */
+    /** Reads a UTF-8 string that is prefixed with its length in bytes as a varint. */
     public String string() throws ProtocolException {
         int length = count(1);
         at += length;
@@ -162,7 +173,7 @@ public final class BytesReader {
         }
     }
 
-    /** Appends what is left to {@code out} and stays where it is. */
+    /** Appends the unread bytes to {@code out} without advancing this reader. */
     void copyTo(BytesWriter out) {
         out.raw(bytes, at, to - at);
     }

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.function.BiConsumer;
 
 /**
- * Bytes being written, in one array that grows. Fixed-width numbers are big-endian; varints are unsigned LEB128 (seven
+ * Encodes values into a growable byte array. Fixed-width numbers are big-endian. Varints are unsigned LEB128 (seven
  * bits per byte, low bits first), so a negative {@code long} takes ten bytes. Not thread-safe.
  */
 public final class BytesWriter {
@@ -25,7 +25,10 @@ public final class BytesWriter {
         return size;
     }
 
-    /** The array itself, good up to {@link #size()} and until the next write. */
+    /**
+     * Returns the backing array without copying it. Only the first {@link #size()} bytes are valid, and only until the
+     * next write.
+     */
     public byte[] array() {
         return bytes;
     }
@@ -34,7 +37,7 @@ public final class BytesWriter {
         return Arrays.copyOf(bytes, size);
     }
 
-    /** Forgets everything from {@code newSize} on; the array stays. */
+    /** Discards all bytes from offset {@code newSize} on. The backing array is retained for reuse. */
     public void truncate(int newSize) {
         size = newSize;
     }
@@ -59,7 +62,7 @@ public final class BytesWriter {
         u32((int) value);
     }
 
-    /** Overwrites four bytes that were written before. */
+    /** Overwrites four previously written bytes at {@code offset} with a big-endian integer. */
     public void setU32(int at, int value) {
         bytes[at] = (byte) (value >>> 24);
         bytes[at + 1] = (byte) (value >>> 16);
@@ -77,25 +80,25 @@ public final class BytesWriter {
         bytes[size++] = (byte) rest;
     }
 
-    /** Raw bytes without their length. */
+    /** Writes a range of bytes with no length prefix. */
     public void raw(byte[] source, int from, int length) {
         room(length);
         System.arraycopy(source, from, bytes, size, length);
         size += length;
     }
 
-    /** Length as a varint, then the bytes. */
+    /** Writes a byte string, prefixed with its length as a varint. */
     public void bytes(byte[] value) {
         varint(value.length);
         raw(value, 0, value.length);
     }
 
-    /** UTF-8, written as {@link #bytes(byte[])}. */
+    /** Writes a string as UTF-8, with a length prefix as in {@link #bytes(byte[])}. */
     public void string(String value) {
         bytes(value.getBytes(StandardCharsets.UTF_8));
     }
 
-    /** Count as a varint, then the items. */
+    /** Writes a list as a varint count followed by the items. */
     <T> void list(List<T> items, BiConsumer<BytesWriter, T> writeItem) {
         varint(items.size());
         for (T item : items) {

@@ -34,17 +34,22 @@ import java.util.TreeSet;
 import javax.security.auth.x500.X500Principal;
 
 /**
- * Makes the files that {@link Tls} reads, with the JDK's keytool: a certificate authority and what it signs. For trying
- * out and for small clusters; who has an authority already only needs the same file names.
+ * Generates the PEM files that {@link Tls} reads, using the JDK's keytool: a certificate authority (CA) and the
+ * certificates that it signs. This is intended for experiments and small clusters. Users who already have a CA only
+ * need to use the same file names.
  *
- * <p>The first authority in {@code ca.pem} signs, with the first key in {@code ca-key.pem}. An authority that was added and does
- * not sign yet waits behind that key, as its key and its certificate, so that there is only one file to keep secret.
+ * <p>The signing CA is the first certificate in {@code ca.pem}, together with the first key in {@code ca-key.pem}.
+ * During a CA rotation, the key and certificate of the pending CA, which does not sign yet, are stored after that key,
+ * so that only one file has to be kept secret.
  */
 public final class Certificates {
-    /** The name of the authority's files. */
+    /** The base name of the certificate authority's files, {@code ca.pem} and {@code ca-key.pem}. */
     public static final String CA = "ca";
 
-    /** An authority outlives its first certificates by so much: clients keep their {@code ca.pem} when those are renewed. */
+    /**
+     * How many days longer a CA is valid than the first certificates that it signs, so that clients can keep their
+     * {@code ca.pem} when those certificates are renewed.
+     */
     private static final int AUTHORITY_MORE_DAYS = 3650;
 
     private static final List<String> OF_AUTHORITY =
@@ -53,7 +58,10 @@ public final class Certificates {
     private static final String CERTIFICATE_BEGINS = "-----BEGIN CERTIFICATE-----";
     private static final DateTimeFormatter START = DateTimeFormatter.ofPattern("yyyy/MM/dd HH:mm:ss");
 
-    /** Guards nothing: the file is there for a moment, in a folder that only its user can enter. */
+    /**
+     * The password of the temporary key store. It need not be secret, because the file exists only briefly, in a
+     * directory that only its owner can access.
+     */
     private static final String PASSWORD = "nothing to hide";
 
     private static final String PASSWORD_VARIABLE = "KVCTL_KEYSTORE";
@@ -62,7 +70,7 @@ public final class Certificates {
     private final LocalDateTime from;
     private final int days;
 
-    /** Something is to be signed in a folder without the authority's key. */
+    /** Thrown when a certificate has to be signed but the directory does not contain the CA's private key. */
     public static final class NoKey extends IOException {
         private static final long serialVersionUID = 1;
 
@@ -71,21 +79,24 @@ public final class Certificates {
         }
     }
 
-    /** A key and its certificate. */
+    /** A private key and its certificate. */
     private record Pair(PrivateKey key, X509Certificate certificate) {
         String keyText() {
             return pem("PRIVATE KEY", key.getEncoded());
         }
     }
 
+    /** An operation that uses a temporary PKCS #12 key store file. */
     private interface Work<T> {
         T with(Path store) throws IOException, GeneralSecurityException;
     }
 
     /**
-     * @param folder made if it is missing
-     * @param from first moment at which they are valid, in local time
-     * @param days for which they are valid
+     * Creates a generator that writes certificates with the given validity period to a directory.
+     *
+     * @param directory the certificate directory, which is created if it does not exist
+     * @param validFrom the start of the validity period, in local time
+     * @param validityDays the length of the validity period in days
      */
     public Certificates(Path folder, LocalDateTime from, int days) {
         this.folder = folder;
@@ -94,11 +105,11 @@ public final class Certificates {
     }
 
     /**
-     * Makes what is missing. An authority that is there signs on.
+     * Creates the certificates that do not exist yet. They are signed by the existing CA, if there is one.
      *
-     * @param hostsOf names and addresses of each node's host, by the node's name; a client has none
-     * @return names of those that were made
-     * @throws IOException with one line
+     * @param hostsByName the host names and IP addresses of each node, by node name; the list is empty for a client
+     * @return the names of the certificates that were created
+     * @throws IOException with a one-line message for the user
      */
     public List<String> make(Map<String, List<String>> hostsOf) throws IOException {
         Map<String, List<String>> missing = new LinkedHashMap<>(hostsOf);
@@ -106,7 +117,7 @@ public final class Certificates {
         return renew(missing);
     }
 
-    /** As {@link #make}, but those that exist are replaced, too. */
+    /** Creates certificates like {@link #createMissing}, but also replaces those that already exist. */
     public List<String> renew(Map<String, List<String>> hostsOf) throws IOException {
         Files.createDirectories(folder);
         List<String> made = new ArrayList<>();
@@ -123,23 +134,29 @@ public final class Certificates {
         });
     }
 
-    /** The ends of the authorities in {@code ca.pem}, in ms since 1970; the first one signs. Empty without that file. */
+    /**
+     * Returns the expiry times of the CAs in {@code ca.pem} in epoch milliseconds, starting with the signing CA.
+     * Returns an empty list if the file does not exist.
+     */
     public List<Long> authorityEnds() throws IOException {
         return Files.exists(certificate(CA))
                 ? authorities().stream().map(Tls::endMs).toList()
                 : List.of();
     }
 
-    /** An authority was added, and does not sign yet. */
+    /** Returns whether a new CA has been added for a rotation but does not sign certificates yet. */
     public boolean hasNextAuthority() throws IOException {
         return nextAuthority() != null;
     }
 
-    /** Adds a new authority to {@code ca.pem}, behind the one that signs. A second call adds no other one. */
+    /**
+     * Starts a CA rotation by adding a new CA to {@code ca.pem}, after the signing CA. Repeating the call does not add
+     * another one.
+     */
     public void addAuthority() throws IOException {
         Pair next = nextAuthority();
         if (next == null) {
-            // Programs choose among authorities by their names.
+            // TLS implementations select a CA by its subject name, so each CA needs a unique one.
             String name = CA + "-" + Long.toHexString(new SecureRandom().nextLong());
             next = inStore(store -> keytool(store, name, days + AUTHORITY_MORE_DAYS, OF_AUTHORITY));
             String both = signer().keyText() + next.keyText() + text(List.of(next.certificate()));
@@ -150,7 +167,10 @@ public final class Certificates {
         replace(certificate(CA), text(all), false);
     }
 
-    /** Has the added authority sign all certificates anew, and from now on. It can be repeated if it was interrupted. */
+    /**
+     * Reissues all certificates with the pending CA and makes it the signing CA. The call can safely be repeated if it
+     * was interrupted.
+     */
     public void switchAuthority(Map<String, List<String>> hostsOf) throws IOException {
         Pair next = Objects.requireNonNull(nextAuthority());
         inStore(store -> sign(store, next, hostsOf));
@@ -160,7 +180,7 @@ public final class Certificates {
         replace(key(CA), next.keyText(), true);
     }
 
-    /** Names of the folder's certificates that only an older authority vouches for. */
+    /** Returns the names of the certificates in the directory that were issued by an older CA than the signing one. */
     public List<String> ofOlderAuthorities() throws IOException {
         X500Principal signer = authorities().get(0).getSubjectX500Principal();
         Set<String> names = new TreeSet<>();
@@ -176,7 +196,7 @@ public final class Certificates {
         return List.copyOf(names);
     }
 
-    /** Leaves only the authority that signs in {@code ca.pem}. */
+    /** Removes all CAs except the signing one from {@code ca.pem}. */
     public void dropOlderAuthorities() throws IOException {
         replace(certificate(CA), text(authorities().subList(0, 1)), false);
     }
@@ -212,7 +232,7 @@ public final class Certificates {
         return pair(authorityKeys(), authorities().get(0));
     }
 
-    /** Null if none waits. */
+    /** Returns the CA that was added for a rotation but does not sign yet, or null if there is none. */
     private Pair nextAuthority() throws IOException {
         String keys = authorityKeys();
         int keyAt = keys.lastIndexOf(KEY_BEGINS);
@@ -247,7 +267,10 @@ public final class Certificates {
         }
     }
 
-    /** No file is touched until all certificates are made. */
+    /**
+     * Issues certificates with the given CA and writes their files. No existing file is replaced until all certificates
+     * have been generated.
+     */
     private Map<String, Pair> sign(Path store, Pair authority, Map<String, List<String>> hostsOf)
             throws IOException, GeneralSecurityException {
         KeyStore keys = KeyStore.getInstance("PKCS12");
@@ -283,7 +306,7 @@ public final class Certificates {
         List<String> words = new ArrayList<>();
         words.add(Path.of(System.getProperty("java.home"), "bin", "keytool").toString());
         words.addAll(List.of("-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-genkeypair", "-alias", name));
-        // Hardening a password that guards nothing would take a third of the time.
+        // Key stretching would take a third of the time, and the key store password is not secret anyway.
         for (String use : List.of("keyPbe", "certPbe", "mac")) {
             words.add("-J-Dkeystore.pkcs12." + use + "IterationCount=1");
         }
@@ -317,7 +340,7 @@ public final class Certificates {
         replace(certificate(name), text(List.of(pair.certificate())), false);
     }
 
-    /** The file is replaced as a whole, since nodes and clients may read it at any time. */
+    /** Replaces a file atomically, because nodes and clients may read it at any time. */
     private void replace(Path path, String text, boolean isSecret) throws IOException {
         Path file = SymbolicLinks.resolve(path);
         Path next = file.resolveSibling("." + file.getFileName() + ".new");

@@ -2,9 +2,9 @@ package kvctl.protocol;
 
 import java.util.List;
 
-/** What an administrator wants of the configuration. Groups go by name. */
+/** A change to the cluster configuration that an administrator requests. Groups are identified by name. */
 public sealed interface Change {
-    /** New groups take their share of the shards. */
+    /** Adds new replica groups, which take over their share of the shards. */
     record Join(List<NewGroup> groups) implements Change {
         public Join {
             groups = List.copyOf(groups);
@@ -12,8 +12,10 @@ public sealed interface Change {
     }
 
     /**
-     * @param nodeIds voters, 1 to 9
-     * @param weight from 1
+     * A replica group to be added by a {@link Join}.
+     *
+     * @param nodeIds the ids of the group's 1 to 9 voters
+     * @param weight the group's relative share of the shards, at least 1
      */
     record NewGroup(String name, List<Integer> nodeIds, int weight) {
         public NewGroup {
@@ -21,24 +23,31 @@ public sealed interface Change {
         }
     }
 
-    /** Groups hand their shards to the others and end. */
+    /** Removes replica groups after migrating their shards to the remaining groups. */
     record Leave(List<String> groups) implements Change {
         public Leave {
             groups = List.copyOf(groups);
         }
     }
 
-    /** One shard goes to a group of choice; it stays there until a join or a leave balances anew. */
+    /** Migrates one shard to the given group. The shard stays there until a join or leave rebalances the shards. */
     record Move(int shardId, String group) implements Change {}
 
-    /** Groups get other nodes; also the controller, by its name. */
+    /**
+     * Changes which nodes host the replicas of the given groups. The controller group can be changed too, by using its
+     * name.
+     */
     record Place(List<Placed> groups) implements Change {
         public Place {
             groups = List.copyOf(groups);
         }
     }
 
-    /** @param nodeIds all voters that the group is to have, 1 to 9 */
+    /**
+     * The desired membership of one group in a {@link Place} change.
+     *
+     * @param nodeIds the complete list of the group's 1 to 9 voters after the change
+     */
     record Placed(String group, List<Integer> nodeIds) {
         public Placed {
             nodeIds = List.copyOf(nodeIds);
@@ -46,9 +55,9 @@ public sealed interface Change {
     }
 
     /**
-     * Spreads the replicas of all groups evenly over the nodes.
+     * Rebalances the replicas of all groups evenly across the nodes.
      *
-     * @param without ids of nodes that are to have none
+     * @param without the ids of the nodes that must not host any replicas
      */
     record Spread(List<Integer> without) implements Change {
         public Spread {
@@ -56,9 +65,9 @@ public sealed interface Change {
         }
     }
 
-    /** One more node, without replicas. */
+    /** Adds a node to the cluster. The node initially hosts no replicas. */
     record AddNode(String name, String host, int port) implements Change {}
 
-    /** A node that has no replicas is gone for good. */
+    /** Permanently removes a node from the cluster. The node must not host any replicas. */
     record RemoveNode(int nodeId) implements Change {}
 }

@@ -4,24 +4,28 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Which group is to own which shard: numbered, immutable, and readable by its number for ever (HAZARDS G1).
+ * An assignment of shards to replica groups. Configurations are numbered and immutable, and each one can be read by its
+ * number forever (HAZARDS G1).
  *
- * @param number from 1; each change makes the next one
- * @param shardGroups group of each shard, {@link ShardMap#NO_GROUP} for none
- * @param groups all groups but the controller, in the order of their ids
+ * @param number the configuration number, which starts at 1 and is incremented by each change
+ * @param shardGroups the id of the group that each shard is assigned to, or {@link ShardMap#NO_GROUP} if it is
+ *     unassigned
+ * @param groups all groups except the controller, ordered by id
  */
 public record Configuration(long number, int[] shardGroups, List<Group> groups) {
     /**
-     * @param groupId never used again for another group
-     * @param nodeIds voters
-     * @param weight share of the shards in proportion to the other groups' weights, from 1
+     * A replica group in a configuration.
+     *
+     * @param groupId the id of the group, which is never reused for another group
+     * @param nodeIds the ids of the group's voters
+     * @param weight the group's share of the shards, relative to the weights of the other groups; at least 1
      */
     public record Group(int groupId, String name, List<Integer> nodeIds, int weight) {}
 
-    /** One shard that changes hands. */
+    /** The migration of one shard from one group to another. */
     public record Move(int shardId, int fromGroupId, int toGroupId) {}
 
-    /** Null: there is no such group. */
+    /** Returns the group with the given name, or null if there is none. */
     public Group group(String name) {
         return groups.stream()
                 .filter(group -> group.name().equals(name))
@@ -29,7 +33,7 @@ public record Configuration(long number, int[] shardGroups, List<Group> groups) 
                 .orElse(null);
     }
 
-    /** Null: there is no such group. */
+    /** Returns the group with the given id, or null if there is none. */
     public Group group(int groupId) {
         return groups.stream()
                 .filter(group -> group.groupId() == groupId)
@@ -37,7 +41,7 @@ public record Configuration(long number, int[] shardGroups, List<Group> groups) 
                 .orElse(null);
     }
 
-    /** What has to move so that {@code this} becomes {@code after}, in the order of the shards. */
+    /** Returns the shard migrations that turn this configuration into {@code after}, ordered by shard id. */
     public List<Move> movesTo(Configuration after) {
         List<Move> moves = new ArrayList<>();
         for (int shard = 0; shard < shardGroups.length; shard++) {

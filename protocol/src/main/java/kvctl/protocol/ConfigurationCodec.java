@@ -3,7 +3,10 @@ package kvctl.protocol;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Configurations and changes in bytes, on the wire and in the controller's log and tables. */
+/**
+ * Encodes and decodes cluster configurations and configuration changes. The same binary format is used on the wire and
+ * in the controller's log and tables.
+ */
 public final class ConfigurationCodec {
     private static final int JOIN = 1;
     private static final int LEAVE = 2;
@@ -30,7 +33,11 @@ public final class ConfigurationCodec {
         }
     }
 
-    /** @throws ProtocolException if the bytes are no configuration */
+    /**
+     * Decodes a configuration.
+     *
+     * @throws ProtocolException if the bytes are not a valid configuration
+     */
     public static Configuration read(BytesReader in) throws ProtocolException {
         long number = in.varint();
         int[] shardGroups = new int[readShardCount(in, 1)];
@@ -82,7 +89,11 @@ public final class ConfigurationCodec {
         }
     }
 
-    /** @throws ProtocolException if the bytes are no change */
+    /**
+     * Decodes a configuration change.
+     *
+     * @throws ProtocolException if the bytes are not a valid change
+     */
     public static Change readChange(BytesReader in) throws ProtocolException {
         int kind = in.u8();
         return switch (kind) {

@@ -1,6 +1,9 @@
 package kvctl.protocol;
 
-/** {@link NodeSight}, {@link EntryText} and {@link Way} in bytes: the records' fields in their order, lists as count and items. */
+/**
+ * Encodes and decodes node diagnostics ({@link NodeSight}), log entry summaries ({@link EntryText}) and request traces
+ * ({@link Way}). Record components are written in declaration order, and lists as a count followed by the items.
+ */
 final class DiagnosticsCodec {
     private DiagnosticsCodec() {}
 

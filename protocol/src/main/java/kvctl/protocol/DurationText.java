@@ -5,7 +5,10 @@ import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Lengths of time as users write them, everywhere: {@code 500ms}, {@code 1.5s}, {@code 3m} or {@code 3min}, {@code 1h}, {@code 7d}. */
+/**
+ * Parses and formats durations in the syntax that all parts of kvctl accept: {@code 500ms}, {@code 1.5s}, {@code 3m} or
+ * {@code 3min}, {@code 1h}, {@code 7d}.
+ */
 public final class DurationText {
     private static final Pattern DURATION =
             Pattern.compile("(\\d{1,9}(?:\\.\\d{0,9})?|\\.\\d{1,9})\\s*(ms|s|m|min|h|d)", Pattern.CASE_INSENSITIVE);
@@ -13,7 +16,10 @@ public final class DurationText {
 
     private DurationText() {}
 
-    /** Milliseconds; -1 if the text is no length of time. Without unit it is none. */
+    /**
+     * Parses a duration into milliseconds. Returns -1 if the text is not a valid duration, which includes a number
+     * without a unit.
+     */
     public static long parseMs(String text) {
         Matcher found = DURATION.matcher(text);
         return found.matches()
@@ -22,13 +28,13 @@ public final class DurationText {
                 : -1;
     }
 
-    /** The same, but a number without unit means seconds. */
+    /** Parses a duration into milliseconds like {@link #parseMs}, but interprets a number without a unit as seconds. */
     public static long parseSecondsMs(String text) {
         boolean bare = !text.isEmpty() && !Character.isLetter(text.charAt(text.length() - 1));
         return parseMs(bare ? text + "s" : text);
     }
 
-    /** The shortest exact form in one unit. */
+    /** Formats a duration in the largest single unit, up to hours, that represents it exactly. */
     static String print(int ms) {
         for (String unit : UNITS) {
             if (ms != 0 && ms % unitMs(unit) == 0) {

@@ -1,9 +1,10 @@
 package kvctl.protocol;
 
 /**
- * The contents of a log entry in a few words. All replicas of a group that have an entry of this index and term have the same one
- * (paper §5.3).
+ * A short human-readable summary of a Raft log entry. All replicas of a group that have an entry with this index and
+ * term have the same entry (Raft paper §5.3).
  *
- * @param text safe to print, and cut where it is long: {@code city=Delhi}, {@code delete city}, {@code no-op}
+ * @param text the summary, which is safe to print and is truncated if long, such as {@code city=Delhi},
+ *     {@code delete city} or {@code no-op}
  */
 public record EntryText(int groupId, long index, long term, String text) {}

@@ -4,50 +4,55 @@ import java.util.function.IntFunction;
 import java.util.function.ToIntFunction;
 
 /**
- * One rule of a fault that somebody made on purpose: on a directed link between two nodes, or in one node (HAZARDS A10).
- * A cut in both directions, or between sets of nodes, is many rules under one id. {@link #parse} and {@link #text} are
- * its one text form; nodes have names there and ids here. Immutable.
+ * One rule of an injected fault, which affects either a directed link between two nodes or a single node (HAZARDS A10).
+ * A partition in both directions, or between sets of nodes, consists of several rules with the same fault id.
+ * {@link #parse} and {@link #text} implement the only text format, which identifies nodes by name, whereas the records
+ * use node ids. Immutable.
  *
- * <p>Constructors throw {@link IllegalArgumentException} with one line for a user if a number is out of its bounds.
+ * <p>Constructors throw {@link IllegalArgumentException}, with a one-line message for the user, if a number is out of
+ * range.
  */
 public sealed interface Fault {
-    /** Longest delay and jump of a clock, in ms. */
+    /** The maximum message delay and the maximum clock jump, in milliseconds. */
     int MS_MAX = 3_600_000;
 
-    /** Longest wait at each sync, in ms. */
+    /** The maximum delay that can be added to each disk sync, in milliseconds. */
     int SYNC_MS_MAX = 60_000;
 
-    /** Chances are counted in hundredths of a percent: this many are 100%. */
+    /** A probability of 100%. Fault probabilities are expressed in hundredths of a percent. */
     int CERTAIN = 10_000;
 
-    /** Slowest and fastest clock, in thousandths of its rate. */
+    /** The minimum clock rate, in thousandths of normal speed. {@link #RATE_MAX} is the maximum, in the same unit. */
     int RATE_MIN = 10;
 
     int RATE_MAX = 100_000;
 
-    /** Highest rate of a throttle. */
+    /** The highest bandwidth limit that a {@link Throttle} can have, in bytes per second. */
     int BYTES_PER_S_MAX = 1 << 30;
 
-    /** On what {@code from} sends to {@code to}; never on the other direction. */
+    /**
+     * A network fault that affects the traffic from node {@code from} to node {@code to}, but never the opposite
+     * direction.
+     */
     sealed interface OfLink extends Fault {
         int from();
 
         int to();
     }
 
-    /** In a node. */
+    /** A fault inside a single node, which affects its disk or its clock. */
     sealed interface OfNode extends Fault {
         int node();
     }
 
-    /** No byte crosses. Acknowledgements of TCP itself can't be kept back. */
+    /** A one-way network partition: no data crosses the link. TCP's own acknowledgements cannot be blocked. */
     record Cut(int from, int to) implements OfLink {
         public Cut {
             FaultText.checkLink(from, to);
         }
     }
 
-    /** Each message is {@code delayMs} late, give or take up to {@code jitterMs}; order is kept. */
+    /** Delays each message by {@code delayMs}, plus or minus up to {@code jitterMs}. Message order is preserved. */
     record Delay(int from, int to, int delayMs, int jitterMs) implements OfLink {
         public Delay {
             FaultText.checkLink(from, to);
@@ -56,7 +61,7 @@ public sealed interface Fault {
         }
     }
 
-    /** Each message is lost with this chance. */
+    /** Drops each message with the probability {@code chance}, in hundredths of a percent. */
     record Drop(int from, int to, int chance) implements OfLink {
         public Drop {
             FaultText.checkLink(from, to);
@@ -64,7 +69,7 @@ public sealed interface Fault {
         }
     }
 
-    /** Each message comes twice with this chance. */
+    /** Delivers each message twice with the probability {@code chance}, in hundredths of a percent. */
     record Duplicate(int from, int to, int chance) implements OfLink {
         public Duplicate {
             FaultText.checkLink(from, to);
@@ -72,7 +77,10 @@ public sealed interface Fault {
         }
     }
 
-    /** Each message is held back with this chance, for up to {@code withinMs}, and those behind it overtake it. */
+    /**
+     * Reorders messages: with the probability {@code chance}, a message is delayed by up to {@code withinMs}, so that
+     * later messages overtake it.
+     */
     record Reorder(int from, int to, int chance, int withinMs) implements OfLink {
         public Reorder {
             FaultText.checkLink(from, to);
@@ -81,14 +89,17 @@ public sealed interface Fault {
         }
     }
 
-    /** Messages are held back, as far as there is room for them, and delivered when the fault is healed. */
+    /** Buffers all messages on the link, up to the buffer's capacity, and delivers them when the fault is healed. */
     record Clog(int from, int to) implements OfLink {
         public Clog {
             FaultText.checkLink(from, to);
         }
     }
 
-    /** All connections together carry at most so many bytes a second. Only programs with a port of their own obey it. */
+    /**
+     * Limits the combined bandwidth of all connections on the link to {@code bytesPerS} bytes per second. It applies
+     * only to external programs that listen on their own port.
+     */
     record Throttle(int from, int to, int bytesPerS) implements OfLink {
         public Throttle {
             FaultText.checkLink(from, to);
@@ -96,7 +107,7 @@ public sealed interface Fault {
         }
     }
 
-    /** Each sync of the disk takes this much longer. */
+    /** Simulates a slow disk by adding {@code syncMs} milliseconds to each sync. */
     record SlowDisk(int node, int syncMs) implements OfNode {
         public SlowDisk {
             FaultText.checkNode(node);
@@ -104,21 +115,24 @@ public sealed interface Fault {
         }
     }
 
-    /** Writes fail, there is no space left. */
+    /** Simulates a full disk: writes fail because no space is left. */
     record FullDisk(int node) implements OfNode {
         public FullDisk {
             FaultText.checkNode(node);
         }
     }
 
-    /** The next sync fails, which stops the node (HAZARDS D8). */
+    /** Simulates a disk failure: the next sync fails, which stops the node (HAZARDS D8). */
     record FailingDisk(int node) implements OfNode {
         public FailingDisk {
             FaultText.checkNode(node);
         }
     }
 
-    /** The clock that timers run by jumps by so many ms, also back; and back again when the fault is healed. */
+    /**
+     * Shifts the clock that drives the node's timers by {@code offsetMs}, which may be negative. The shift is reverted
+     * when the fault is healed.
+     */
     record ClockJump(int node, int offsetMs) implements OfNode {
         public ClockJump {
             FaultText.checkNode(node);
@@ -126,7 +140,10 @@ public sealed interface Fault {
         }
     }
 
-    /** The clock that timers run by goes so many thousandths as fast; it does not jump when the fault is healed. */
+    /**
+     * Runs the clock that drives the node's timers at {@code permille} thousandths of normal speed. The clock does not
+     * jump when the fault is healed.
+     */
     record ClockRate(int node, int permille) implements OfNode {
         public ClockRate {
             FaultText.checkNode(node);
@@ -134,7 +151,10 @@ public sealed interface Fault {
         }
     }
 
-    /** True if the node has a part in enforcing it. */
+    /**
+     * Returns whether the given node takes part in enforcing this rule, as the affected node or as an endpoint of the
+     * affected link.
+     */
     default boolean concerns(int nodeId) {
         if (this instanceof OfLink link) {
             return link.from() == nodeId || link.to() == nodeId;
@@ -142,22 +162,25 @@ public sealed interface Fault {
         return ((OfNode) this).node() == nodeId;
     }
 
-    /** True if it stands between the two nodes: on their link, or in one of them. */
+    /**
+     * Returns whether this rule lies on the path between the two nodes, that is, on a link between them or inside
+     * either node.
+     */
     default boolean parts(int a, int b) {
         return this instanceof OfLink ? a != b && concerns(a) && concerns(b) : concerns(a) || concerns(b);
     }
 
     /**
-     * Reads the text form, say {@code delay n1>n2 80ms jitter 20ms}.
+     * Parses a rule from its text format, such as {@code delay n1>n2 80ms jitter 20ms}.
      *
-     * @param ids id of a named node; throws {@link IllegalArgumentException} if there is none
-     * @throws IllegalArgumentException with one line for a user
+     * @param ids maps a node name to its id, and throws {@link IllegalArgumentException} for an unknown name
+     * @throws IllegalArgumentException with a one-line message for the user if the text is not a valid rule
      */
     static Fault parse(String text, ToIntFunction<String> ids) {
         return FaultText.parse(text, ids);
     }
 
-    /** The text form; {@link #parse} reads it back equal. */
+    /** Formats this rule as text that {@link #parse} converts back into an equal rule. */
     default String text(IntFunction<String> names) {
         return FaultText.print(this, names);
     }

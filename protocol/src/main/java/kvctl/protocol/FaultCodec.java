@@ -1,6 +1,9 @@
 package kvctl.protocol;
 
-/** Faults in bytes: a kind, then the record's fields in their order. */
+/**
+ * Encodes and decodes fault injection messages. A fault rule is written as a type byte followed by the record's
+ * components in declaration order.
+ */
 final class FaultCodec {
     private static final int CUT = 1;
     private static final int DELAY = 2;

@@ -3,23 +3,25 @@ package kvctl.protocol;
 import java.util.List;
 
 /**
- * A fault that is in force in a node.
+ * The status of an injected fault that is active on a node.
  *
- * @param id chosen by who made it; one id may stand for rules in many nodes
- * @param description what was asked for, in the words of who asked; may be empty
- * @param seed of its dice
- * @param ageMs since this node was told
- * @param leftMs until it heals by itself; 0: it stays until it is healed
- * @param rules that this node has a part in
+ * @param id the id chosen by the client that injected the fault; the same id may cover rules on several nodes
+ * @param description the client's description of the requested fault; may be empty
+ * @param seed the seed of the fault's random number generator
+ * @param ageMs the time since this node received the fault
+ * @param leftMs the time until the fault heals automatically, or 0 if it lasts until it is healed explicitly
+ * @param rules the rules that this node takes part in enforcing
  */
 public record FaultStatus(String id, String description, long seed, long ageMs, long leftMs, List<Rule> rules) {
     /**
-     * @param hits messages, pieces of a stream or syncs of this node that the rule has met
-     * @param lost of these, those that were lost because more was held back than there is room for
+     * One rule of an active fault, with its counters on this node.
+     *
+     * @param hits the number of messages, stream chunks or disk syncs that the rule has been applied to
+     * @param lost the number of those hits that were dropped because the buffer for delayed messages was full
      */
     public record Rule(Fault fault, long hits, long lost) {}
 
-    /** All hits of its rules in this node. */
+    /** Returns the total number of hits of all rules of this fault on this node. */
     public long hits() {
         return rules.stream().mapToLong(Rule::hits).sum();
     }

@@ -1,5 +1,5 @@
 /**
- * The vocabulary between clients and nodes: requests, responses, shard map and faults, and how they become bytes
- * in frames.
+ * The wire protocol between clients and nodes: requests, responses, the shard map and injected faults, and their binary
+ * encoding in frames.
  */
 package kvctl.protocol;
