@@ -7,7 +7,7 @@ import java.util.function.ToIntFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** {@link Fault}s as text, and the bounds of their numbers. */
+/** Parses and formats the text representation of {@link Fault} rules, and validates the ranges of their parameters. */
 final class FaultText {
     private static final Pattern PERCENT = Pattern.compile("(\\d{1,3})(?:\\.(\\d{1,2}))?%");
     private static final Pattern RATE = Pattern.compile("(\\d{1,3})(?:\\.(\\d{1,3}))?");
@@ -106,7 +106,7 @@ final class FaultText {
                 + "slow 50ms, disk n2 full, disk n2 error, clock n1 +5s, clock n1 rate 1.5");
     }
 
-    // --- numbers ---
+    // --- Number parsing, formatting and validation ---
 
     private static int durationMs(String text) {
         boolean signed = text.startsWith("+") || text.startsWith("-");
@@ -137,7 +137,10 @@ final class FaultText {
         return fraction(chance, 2) + '%';
     }
 
-    /** A decimal fraction as a whole number of its last possible digit. */
+    /**
+     * Parses a decimal number into a fixed-point integer with {@code digits} fractional digits. For example, 1.5 with
+     * three digits becomes 1500.
+     */
     private static int decimal(Pattern pattern, String text, int digits, String what) {
         Matcher found = pattern.matcher(text);
         if (!found.matches()) {

@@ -11,15 +11,19 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * A file or folder with the wrong owner or the wrong rights.
+ * A permission problem: a file or directory that has the wrong owner or the wrong permissions.
  *
- * @param isOpen every user of the machine can read it; false: {@code user} can't both read and write it
- * @param user who runs the process that has looked
+ * @param isOpen true if every user on the host can read the file; false if the problem is that {@code user} cannot both
+ *     read and write it
+ * @param user the user who runs the process that performed the check
  */
 public record FileFlaw(boolean isOpen, String path, String owner, String user) {
     private static final int FILES_MOST = 10_000;
 
-    /** The flaws of a data directory, at most one of each kind; none if it does not exist. It may wait for the disk. */
+    /**
+     * Returns the permission problems of a data directory, at most one of each kind, or an empty list if the directory
+     * does not exist. May block on disk I/O.
+     */
     public static List<FileFlaw> ofData(Path directory) {
         List<FileFlaw> flaws = new ArrayList<>();
         unusable(directory).ifPresent(path -> flaws.add(of(false, path)));
@@ -27,7 +31,10 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
         return flaws;
     }
 
-    /** The flaw of a file or folder that is not for all users; none if it does not exist. */
+    /**
+     * Checks a file or directory that should be private. Returns one problem if it is world-readable, and an empty list
+     * if it is private or does not exist.
+     */
     public static List<FileFlaw> ofSecret(Path secret) {
         try {
             Path real = secret.toRealPath();
@@ -37,7 +44,7 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
             }
             return isOpen ? List.of(of(true, real)) : List.of();
         } catch (IOException | UnsupportedOperationException e) {
-            return List.of(); // It is gone, or the system has no such rights.
+            return List.of(); // The file does not exist, or the file system has no POSIX permissions.
         }
     }
 
@@ -46,17 +53,20 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
             return Optional.of(top);
         }
         try (Stream<Path> inside = Files.list(top)) {
-            // A file system of its own has lost+found, which belongs to root.
+            // The root of a file system contains lost+found, which is owned by root.
             return inside.limit(FILES_MOST)
                     .filter(path -> !path.endsWith("lost+found") && !Files.isSymbolicLink(path))
                     .flatMap(path -> unusable(path).stream())
                     .findFirst();
         } catch (IOException | UncheckedIOException e) {
-            return Optional.empty(); // It is no folder, or has just been deleted.
+            return Optional.empty(); // The path is not a directory, or has just been deleted.
         }
     }
 
-    /** The storage takes the right to write from tables that are complete, and deletes files at any time. */
+    /**
+     * Returns whether this process can read and write the path. Read-only table files and missing files also pass,
+     * because the storage engine removes write permission from finished tables and may delete files at any time.
+     */
     private static boolean isUsable(Path path) {
         boolean isWritable = Files.isWritable(path) || path.toString().endsWith(".xd");
         return Files.isReadable(path) && isWritable || Files.notExists(path);

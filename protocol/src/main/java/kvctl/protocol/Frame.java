@@ -1,23 +1,26 @@
 package kvctl.protocol;
 
-/** What one frame holds. {@link Frames} has the bytes. */
+/** The decoded content of one frame of the wire protocol. {@link Frames} defines the binary encoding. */
 public sealed interface Frame permits Hello, HelloReply, Frame.Ask, Frame.Answer, Frame.Peer, Frame.Failure {
     /**
-     * A request.
+     * A request frame, sent by a client.
      *
-     * @param correlationId chosen by the client, comes back with the answer; unique among the requests that wait on a
-     *     connection
-     * @param timeLeftMs how long the client goes on waiting, from the sending; the node drops the request unproposed
-     *     when it is over (HAZARDS A4)
+     * @param correlationId an id chosen by the client and echoed in the response; unique among the requests in flight
+     *     on the connection
+     * @param timeLeftMs the client's remaining timeout when it sent the frame; if it elapses before the request is
+     *     proposed, the node drops the request (HAZARDS A4)
      */
     record Ask(long correlationId, long timeLeftMs, Request request) implements Frame {}
 
-    /** The answer to the request of that correlation id. Answers come in any order. */
+    /** A response frame, matched to its request by the correlation id. Responses may arrive in any order. */
     record Answer(long correlationId, Response response) implements Frame {}
 
-    /** A frame between nodes; the reader stands behind the frame's kind. */
+    /** A node-to-node frame. The {@code body} reader is positioned just after the frame's type byte. */
     record Peer(BytesReader body) implements Frame {}
 
-    /** Last words before the connection is closed because of what came over it: one line for a human. */
+    /**
+     * An error frame, sent just before a connection is closed because of invalid input. The message is a single
+     * human-readable line.
+     */
     record Failure(String message) implements Frame {}
 }

@@ -12,10 +12,13 @@ import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLException;
 
 /**
- * First in a node's pipeline: turns bytes into {@link Frame}s. Until {@link #helloDone} a frame may have 64 KiB, and
- * whoever has not said a whole hello in time is closed; afterwards 16 MiB. Bytes that are no frame get one
- * {@link Frame.Failure} with the reason and the connection is closed; nothing behind them is looked at (HAZARDS A6).
- * Needs a {@link FrameEncoder} in the same pipeline. One per channel, used by its event loop only.
+ * Decodes inbound bytes into {@link Frame}s, as the first handler in a node's Netty pipeline. Until
+ * {@link #completeHandshake} is called, frames are limited to 64 KiB, and the connection is closed if a complete hello
+ * does not arrive in time. Afterwards the limit is 16 MiB. On malformed input, the decoder sends one
+ * {@link Frame.Failure} with the reason, closes the connection and ignores all further bytes (HAZARDS A6).
+ *
+ * <p>Requires a {@link FrameEncoder} in the same pipeline. Each channel needs its own instance, which is confined to
+ * the channel's event loop.
  */
 public final class FrameDecoder extends LengthFieldBasedFrameDecoder {
     private final long helloTimeoutMs;
@@ -23,30 +26,40 @@ public final class FrameDecoder extends LengthFieldBasedFrameDecoder {
     private boolean broken;
     private ScheduledFuture<?> helloTimer;
 
-    /** @param helloTimeoutMs from the connection to the end of its hello */
+    /**
+     * Creates a decoder for one connection.
+     *
+     * @param helloTimeoutMs the time allowed from connecting until the hello is complete
+     */
     public FrameDecoder(long helloTimeoutMs) {
-        // The limit of the base class can't change later, so ours is checked in getUnadjustedFrameLength.
+        // The superclass's frame limit is fixed, so the current limit is checked in getUnadjustedFrameLength.
         super(Limits.FRAME_MAX_BYTES + Frames.HEADER_BYTES, 0, 4, 4, 0);
         this.helloTimeoutMs = helloTimeoutMs;
     }
 
-    /** The hello is accepted: frames up to 16 MiB from now on, and no more time limit. */
+    /** Marks the hello as accepted, which raises the frame limit to 16 MiB and cancels the handshake timeout. */
     public void helloDone() {
         maxBytes = Limits.FRAME_MAX_BYTES;
         stopTimer();
     }
 
-    /** True if a frame has begun and not ended; for whoever does not wait for ever for the rest. */
+    /**
+     * Returns whether a frame has been received only partially, so that the caller can apply a read timeout to the
+     * rest.
+     */
     public boolean midFrame() {
         return unfinishedBytes() > 0;
     }
 
-    /** Bytes that are kept until the rest of their frame comes. */
+    /** Returns the number of bytes that are buffered until the rest of their frame arrives. */
     public int unfinishedBytes() {
         return actualReadableBytes();
     }
 
-    /** Sends the reason and closes; for whoever finds out later that what came makes no sense. */
+    /**
+     * Sends a failure frame with the reason and closes the connection. Handlers later in the pipeline also use this
+     * when they detect invalid input.
+     */
     public static void refuse(Channel channel, String reason) {
         channel.writeAndFlush(new Frame.Failure(reason)).addListener(ChannelFutureListener.CLOSE);
     }

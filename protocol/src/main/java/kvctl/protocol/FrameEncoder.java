@@ -8,9 +8,9 @@ import io.netty.channel.ChannelPromise;
 import io.netty.handler.codec.EncoderException;
 
 /**
- * Turns {@link Frame}s into bytes. A {@link BytesWriter} is taken as frames that are finished already, many at once,
- * and
- * its array goes out without a copy: the writer must not be used again. Anything else passes. One per channel.
+ * Encodes outbound {@link Frame}s into bytes. A {@link BytesWriter} message is treated as a batch of already encoded
+ * frames; its array is sent without copying, so the writer must not be used again. Other messages pass through
+ * unchanged. Each channel needs its own instance.
  */
 public final class FrameEncoder extends ChannelOutboundHandlerAdapter {
     private static final int SCRATCH_BYTES = 16 << 10;

@@ -4,13 +4,16 @@ import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 
 /**
- * A frame in bytes: {@code u32 length of the body | u32 CRC32C of the body | body}, numbers big-endian. The body's
- * first
- * byte is its kind. A length is at most 16 MiB, so a connection's first byte is 0 or 1, which tells this protocol from
- * HTTP, RESP and TLS on the same port. Behind the hello nodes use the bits that are left ({@link #seal}).
+ * Encodes and decodes the frames of the wire protocol. The layout is
+ * {@code u32 body length | u32 CRC32C of the body | body}, with big-endian integers. The first byte of the body is the
+ * frame type.
+ *
+ * <p>The length is at most 16 MiB, so the first byte of a connection is 0 or 1, which distinguishes this protocol from
+ * HTTP, RESP and TLS on the same port. After the handshake, nodes use the spare high bits of the length field for a
+ * check value (see {@link #addLengthChecks}).
  */
 public final class Frames {
-    /** Bytes before the body. */
+    /** The size of the frame header, which consists of the body length and the checksum. */
     public static final int HEADER_BYTES = 8;
 
     public static final int HELLO = 1;
@@ -20,17 +23,22 @@ public final class Frames {
     public static final int PEER = 5;
     public static final int FAILURE = 6;
 
-    /** A length that was sealed: this bit, six bits that check the length, the length. */
+    /**
+     * Marks a length field that has a check value. Such a field consists of this bit, six check bits, and the length.
+     */
     private static final int SEALED = 1 << 31;
 
     private static final int CHECK_SHIFT = 25;
 
-    /** Stands behind the kind in every hello: the letters kvct. */
+    /** The magic number that follows the frame type in every hello: the ASCII letters "kvct". */
     private static final int MAGIC = 0x6b766374;
 
     private Frames() {}
 
-    /** Starts a frame in {@code out}; its body is written next, then {@link #end} is called with what this returns. */
+    /**
+     * Starts a frame in {@code out} and returns its offset. The caller writes the body next, and then passes the offset
+     * to {@link #finishFrame}.
+     */
     public static int begin(BytesWriter out, int kind) {
         int start = out.size();
         out.u64(0);
@@ -39,9 +47,10 @@ public final class Frames {
     }
 
     /**
-     * Fills in length and checksum of the frame begun at {@code start}.
+     * Fills in the length and checksum of the frame that starts at offset {@code start}.
      *
-     * @throws IllegalArgumentException if the body is over the limit; the writer is then as before {@code begin}
+     * @throws IllegalArgumentException if the body exceeds the size limit; the writer is then reset to its state before
+     *     {@link #startFrame}
      */
     public static void end(BytesWriter out, int start) {
         int length = out.size() - start - HEADER_BYTES;
@@ -54,9 +63,10 @@ public final class Frames {
     }
 
     /**
-     * Adds a check to the length of each of these finished frames. A body's checksum is looked at when as many bytes have come
-     * as the length says: one flipped bit there, and the connection would be mute for megabytes. For receivers from
-     * {@link Hello#SEALS} on.
+     * Adds a check value to the length field of each finished frame in the buffer. The body checksum can be verified
+     * only after {@code length} bytes have arrived, so without this check, a single flipped bit in the length could
+     * stall the connection until megabytes more have arrived. The receiver must support protocol version
+     * {@link Hello#SEALS} or later.
      */
     public static void seal(BytesWriter frames) {
         for (int at = 0; at < frames.size(); ) {
@@ -66,12 +76,15 @@ public final class Frames {
         }
     }
 
-    /** No power of two is a multiple of 61, so one flipped bit always shows. */
+    /**
+     * Returns the length field with a check value modulo 61. No power of two is a multiple of 61, so a single flipped
+     * bit is always detected.
+     */
     private static int sealed(int length) {
         return SEALED | (length % 61 + 1) << CHECK_SHIFT | length;
     }
 
-    /** Appends a whole frame to {@code out}. */
+    /** Encodes a complete frame, including its header, and appends it to {@code out}. */
     public static void write(BytesWriter out, Frame frame) {
         if (frame instanceof Frame.Ask ask) {
             int start = begin(out, ASK);
@@ -103,12 +116,20 @@ public final class Frames {
         }
     }
 
-    /** Length of the body that a header announces, checked against {@code maxBytes}. */
+    /**
+     * Reads the body length from the frame header at {@code offset} and checks that it does not exceed
+     * {@code maxBytes}.
+     */
     public static int bodyLength(byte[] bytes, int at, int maxBytes) throws ProtocolException {
         return checkLength(new BytesReader(bytes, at, at + 4).u32(), maxBytes);
     }
 
-    /** @param announced sealed or not: older nodes, clients and hellos do without */
+    /**
+     * Validates the length field of a frame header and returns the body length.
+     *
+     * @param lengthField the raw field, with or without a check value; older nodes, clients and hello frames omit the
+     *     check
+     */
     static int checkLength(int announced, int maxBytes) throws ProtocolException {
         int length = announced < 0 ? announced & (1 << CHECK_SHIFT) - 1 : announced;
         if (announced < 0 && announced != sealed(length)) {
@@ -124,7 +145,10 @@ public final class Frames {
         return "frame of " + length + " bytes; allowed are 1 to " + maxBytes;
     }
 
-    /** Reads a body that stands at {@code at}, with its header before it, after checking its checksum. */
+    /**
+     * Verifies the checksum of the frame body at {@code offset} and decodes it. The frame header must immediately
+     * precede the body in the array.
+     */
     public static Frame read(byte[] bytes, int at, int length) throws ProtocolException {
         int expected = new BytesReader(bytes, at - 4, at).u32();
         if (crc(bytes, at, length) != expected) {
@@ -161,7 +185,7 @@ public final class Frames {
         out.varint(hello.incarnation());
         out.varint(hello.minVersion());
         out.varint(hello.maxVersion());
-        // What is not needed at the end is left out: that hello is what it always was.
+        // Unused trailing fields are omitted, so that a hello without them keeps its original encoding.
         if (hello.at() != 0 || !hello.token().isEmpty()) {
             out.varint(hello.at());
         }

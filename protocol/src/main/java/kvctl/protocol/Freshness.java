@@ -1,32 +1,36 @@
 package kvctl.protocol;
 
 /**
- * How fresh the answer to a read has to be, and who may give it (HAZARDS C6, C10).
+ * The consistency requirement of a read: how fresh the result must be, and which replica may serve it (HAZARDS C6,
+ * C10).
  *
- * @param here the asked node answers itself, whether it leads the group or not; a linearizable answer then costs it a
- *     question to the leader
- * @param maxAgeMs only stale: every write that was acknowledged so long before the read is in the answer, or there is
- *     none; 0: as old as it may be
- * @param minVersion only stale: the shard's version that the answer must have reached, so that a client never goes back
- *     behind what it saw; 0: any
+ * @param here whether the node that receives the request serves it itself, even as a follower; a linearizable read then
+ *     costs the follower a round trip to the leader
+ * @param maxAgeMs for stale reads only, the staleness bound: the result includes every write that was acknowledged at
+ *     least this long before the read, or else the read is rejected; 0 means no bound
+ * @param minVersion for stale reads only, the minimum shard version that the replica must have reached, so that a
+ *     client never reads older data than it has already seen; 0 means any version
  */
 public record Freshness(Level level, boolean here, long maxAgeMs, long minVersion) {
-    /** What a read promises. */
+    /** The consistency level that a read guarantees. */
     public enum Level {
-        /** All that was acknowledged before the read began is in the answer. */
+        /** The result includes every write that was acknowledged before the read started. */
         LINEARIZABLE,
-        /** The same, as long as no node's clock runs much faster than another's; saves the leader a round of questions. */
+        /**
+         * A lease read, which is linearizable as long as no node's clock runs much faster than another's. It saves the
+         * leader a round of messages to confirm its leadership.
+         */
         LEASE,
-        /** What the asked replica has applied, which may be old. */
+        /** The result reflects whatever the queried replica has applied, which may be out of date. */
         STALE
     }
 
-    /** The leader's linearizable answer. */
+    /** A linearizable read, served by the leader. */
     public static final Freshness LINEARIZABLE = new Freshness(Level.LINEARIZABLE, false, 0, 0);
 
-    /** The leader's answer under its lease. */
+    /** A read that the leader serves locally under its lease. */
     public static final Freshness LEASE = new Freshness(Level.LEASE, false, 0, 0);
 
-    /** Any replica's answer, as old as it may be. */
+    /** A read that any replica may serve, with no bound on staleness. */
     public static final Freshness STALE = new Freshness(Level.STALE, true, 0, 0);
 }

@@ -3,18 +3,21 @@ package kvctl.protocol;
 import java.util.Locale;
 
 /**
- * First frame of whoever connects (HAZARDS A6, R19). What follows its last field is ignored, so that a later version
- * may add to it and still be answered.
+ * The handshake frame, which the connecting side sends first (HAZARDS A6, R19). Bytes after the last field are ignored,
+ * so that a later version can add fields and still get a reply.
  *
- * @param clusterId the cluster that is meant; a client that doesn't know leaves it empty
- * @param nodeId who connects; 0 for a client
- * @param name of the node, or what the client calls itself
- * @param incarnation of the node's data directory; 0 for a client
- * @param minVersion lowest protocol version that it speaks
- * @param maxVersion highest protocol version that it speaks
- * @param at id of the node that a client counts as being beside: what breaks the links of that one breaks this connection,
- *     where nodes obey faults; 0: nowhere, which is how older clients are read. Of a node: see {@link #fromLate}
- * @param token that opens more than everybody may do; empty: none. Never to be logged
+ * @param clusterId the id of the cluster that the sender expects to reach; a client that does not know it leaves it
+ *     empty
+ * @param nodeId the id of the connecting node, or 0 for a client
+ * @param name the node's name, or a name chosen by the client
+ * @param incarnation the incarnation of the node's data directory, or 0 for a client
+ * @param minVersion the lowest protocol version that the sender supports
+ * @param maxVersion the highest protocol version that the sender supports
+ * @param at for a client, the id of the node that it is considered co-located with: if fault injection is enabled,
+ *     faults on that node's links also affect this connection; 0 means none, which is also assumed for older clients.
+ *     For a node, see {@link #fromLate}
+ * @param token the access token that grants privileges beyond anonymous access, or empty if there is none; must never
+ *     be logged
  */
 public record Hello(
         Role role,
@@ -27,69 +30,84 @@ public record Hello(
         int at,
         String token)
         implements Frame {
-    /** The protocol version of this code. */
+    /** The newest protocol version that this build supports. */
     public static final int VERSION = 6;
 
-    /** From this version on the members of groups may change, and entries tell it. */
+    /** The first protocol version that supports group membership changes and the log entries that record them. */
     public static final int CHANGES_MEMBERS = 2;
 
-    /** From this version on nodes take frames whose length has a check of its own ({@link Frames#seal}). */
+    /**
+     * The first protocol version in which nodes accept frames with a check value in the length field (see
+     * {@link Frames#addLengthChecks}).
+     */
     public static final int SEALS = 3;
 
-    /** From this version on writes may have names that their clients chose. */
+    /** The first protocol version in which writes may carry a client-chosen request id (an idempotency key). */
     public static final int NAMES_WRITES = 3;
 
-    /** From this version on nodes say what their entries hold, and stand for election when they are told to. */
+    /**
+     * The first protocol version in which nodes can report summaries of their log entries and start an election on
+     * request.
+     */
     public static final int SHOWS_ENTRIES = 4;
 
-    /** From this version on there are transactions, keys that end, and watches. */
+    /** The first protocol version that supports transactions, keys with a TTL, and watches. */
     public static final int KEEPS_TIME = 5;
 
-    /** From this version on, nodes store fingerprints of writes, and restored keys get new versions. */
+    /**
+     * The first protocol version in which nodes store fingerprints of writes and assign new versions to restored keys.
+     */
     public static final int UPGRADES_SHARDS = 6;
 
-    /** The lowest version that is still spoken. */
+    /** The oldest protocol version that this build still supports. */
     public static final int OLDEST_VERSION = 1;
 
-    /** Who connects. */
+    /** The kind of process that opens the connection. */
     public enum Role {
-        /** Another node of the same cluster, to exchange peer frames. */
+        /** Another node of the same cluster, which connects to exchange peer frames. */
         PEER,
-        /** A client, to send requests. */
+        /** A client, which connects to send requests. */
         CLIENT
     }
 
-    /** Hello of a client; {@code clusterId} may be empty. */
+    /** Creates the hello that a client sends. {@code clusterId} may be empty. */
     public static Hello ofClient(String clusterId, String name) {
         return new Hello(Role.CLIENT, clusterId, 0, name, 0, OLDEST_VERSION, VERSION, 0, "");
     }
 
-    /** Hello of a node to another one. */
+    /** Creates the hello that a node sends to a peer. */
     public static Hello ofPeer(String clusterId, int nodeId, String name, long incarnation) {
         return new Hello(Role.PEER, clusterId, nodeId, name, incarnation, OLDEST_VERSION, VERSION, 0, "");
     }
 
-    /** The same, of a node that holds nothing that it could have promised on another disk, and may be let in with this one. */
+    /**
+     * Returns a copy of this hello that marks the sending node as a late joiner. Such a node holds no state that could
+     * conflict with votes or writes that it acknowledged with a previous data directory, so it may be admitted with its
+     * current one.
+     */
     public Hello fromLate() {
         return placedAt(nodeId);
     }
 
-    /** See {@link #fromLate}. */
+    /** Returns whether the sender is a node that has marked itself as a late joiner with {@link #fromLate}. */
     public boolean late() {
         return role == Role.PEER && at == nodeId;
     }
 
-    /** The same, of a client beside that node. */
+    /**
+     * Returns a copy of this hello for a client that is co-located with the given node, for the purposes of fault
+     * injection.
+     */
     public Hello placedAt(int place) {
         return new Hello(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, place, token);
     }
 
-    /** The same with a token; empty: none. */
+    /** Returns a copy of this hello with the given access token. An empty string means no token. */
     public Hello withToken(String secret) {
         return new Hello(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, at, secret);
     }
 
-    /** Without the token. */
+    /** Returns a description of this hello that omits the token, so that it is safe to log. */
     @Override
     public String toString() {
         return String.format(Locale.ROOT, "Hello of %s %d '%s' to cluster '%s'", role, nodeId, name, clusterId);

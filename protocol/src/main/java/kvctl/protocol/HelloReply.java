@@ -1,34 +1,36 @@
 package kvctl.protocol;
 
-/** Answer to a {@link Hello}; after a refusal the node closes the connection. */
+/** A node's response to the {@link Hello} handshake. After a rejection, the node closes the connection. */
 public sealed interface HelloReply extends Frame {
     /**
-     * Come in.
+     * The response to a successful handshake.
      *
-     * @param version the protocol version to speak: the highest that both know
-     * @param incarnation of the answering node's data directory
-     * @param map for clients, so that a one-shot needs no further round trip. A node gets it if it was let in again with another
-     *     disk, so that it knows that the cluster has begun; others get null
+     * @param version the negotiated protocol version, which is the highest one that both sides support
+     * @param incarnation the incarnation of the responding node's data directory
+     * @param map the shard map, sent to clients so that a one-shot command needs no extra round trip. A peer receives
+     *     it only if it was readmitted with a new data directory, so that it learns that the cluster is already
+     *     bootstrapped. It is null for other peers, and for clients if the responding node has not joined the cluster
+     *     yet
      */
     record Accepted(int version, String clusterId, int nodeId, String name, long incarnation, ShardMap map)
             implements HelloReply {}
 
-    /** Not here; {@code message} is one line for a human. */
+    /** The response to a rejected handshake. {@code message} is a single human-readable line. */
     record Refused(Code code, String message) implements HelloReply {}
 
-    /** Why a hello is refused. */
+    /** The reason why a handshake was rejected. */
     enum Code {
         /** The node belongs to another cluster. */
         WRONG_CLUSTER,
-        /** No protocol version is known to both. */
+        /** The two sides have no protocol version in common. */
         WRONG_VERSION,
-        /** The peer is not one that the topology names, or comes with an incarnation that is known to be over. */
+        /** The peer is not in the topology, or its data directory has an incarnation that is known to be obsolete. */
         WRONG_IDENTITY,
         /** Too many connections. */
         BUSY,
         /** The node is about to stop. */
         STOPPING,
-        /** Its token does not open what it is there for. */
+        /** The sender's credentials do not grant the access that it needs. */
         FORBIDDEN
     }
 }

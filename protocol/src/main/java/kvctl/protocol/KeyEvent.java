@@ -4,40 +4,49 @@ import java.util.Arrays;
 import java.util.Locale;
 
 /**
- * A change of a key, or a message on a channel, as those who watch are told of it.
+ * An event that is delivered to watchers: either a change to a key or a message published on a channel.
  *
- * @param key or the channel of a message
- * @param value the whole value after a put, or the message; else empty
- * @param version that the change took in its shard; the changes of one transaction share it
+ * @param key the changed key, or the channel of a message
+ * @param value the complete value after a put, or the body of a message; otherwise empty
+ * @param version the shard version that was assigned to the change; all changes of one transaction have the same
+ *     version
  */
 public record KeyEvent(Kind kind, byte[] key, byte[] value, long version) {
     private static final Kind[] KINDS = Kind.values();
 
-    /** The order gives the codes, which are in logs on disk: never change it, add at the end. */
+    /**
+     * The type of a watch event. The ordinals are stored in logs on disk, so never reorder the constants, and add new
+     * ones at the end.
+     */
     public enum Kind {
-        /** The key was written, or got another end. */
+        /** The key was written, or its TTL was changed. */
         PUT,
         DELETE,
-        /** The key's time to live ran out. */
+        /** The key's TTL expired. */
         EXPIRE,
         MESSAGE;
 
-        /** Its name for people. */
+        /** Returns the lower-case display name of this event type. */
         public String word() {
             return name().toLowerCase(Locale.ROOT);
         }
     }
 
-    /** The events that somebody watches. The order gives the codes on the wire. */
+    /** Selects the events that a watch receives. The ordinals are used as codes on the wire. */
     public enum Scope {
-        /** The changes of one key. */
+        /** Watches the changes to a single key. */
         KEY,
-        /** The changes of all keys with a prefix. */
+        /** Watches the changes to all keys with a given prefix. */
         PREFIX,
-        /** The messages on all channels with a prefix. */
+        /** Watches the messages on all channels with a given prefix. */
         MESSAGES;
 
-        /** @param watched the key or the prefix */
+        /**
+         * Returns whether a watch with this scope matches an event of the given kind, whose key starts at offset
+         * {@code keyFrom} of {@code key}.
+         *
+         * @param watched the watched key or prefix
+         */
         public boolean covers(byte[] watched, Kind kind, byte[] key, int keyFrom) {
             int length = key.length - keyFrom;
             return (this == MESSAGES) == (kind == Kind.MESSAGE)
@@ -46,7 +55,7 @@ public record KeyEvent(Kind kind, byte[] key, byte[] value, long version) {
         }
     }
 
-    /** Writes its fields in their order. */
+    /** Encodes this event by writing its components in declaration order. */
     public void write(BytesWriter out) {
         out.u8(kind.ordinal());
         out.bytes(key);
@@ -54,7 +63,11 @@ public record KeyEvent(Kind kind, byte[] key, byte[] value, long version) {
         out.varint(version);
     }
 
-    /** @throws ProtocolException if it is not what {@link #write} wrote */
+    /**
+     * Decodes an event that was encoded by {@link #write}.
+     *
+     * @throws ProtocolException if the bytes are not a valid event
+     */
     public static KeyEvent read(BytesReader in) throws ProtocolException {
         return new KeyEvent(KINDS[in.varint(KINDS.length - 1)], in.bytes(), in.bytes(), in.varint());
     }

@@ -1,79 +1,97 @@
 package kvctl.protocol;
 
-/** Bounds that hold on the wire, in the client and in the node (HAZARDS A1). All sizes are bytes. */
+/**
+ * The size and count limits that are enforced on the wire, in the client and in the node (HAZARDS A1). All sizes are in
+ * bytes.
+ */
 public final class Limits {
-    /** Longest key; the shortest has one byte. */
+    /** The maximum length of a key. The minimum is one byte. */
     public static final int KEY_MAX_BYTES = 1024;
 
-    /** Longest value, unless the topology sets a lower limit. */
+    /** The maximum size of a value. The topology may set a lower limit. */
     public static final int VALUE_MAX_BYTES = 4 << 20;
 
-    /** Longest body of a frame until the hello is through, in both directions. */
+    /** The maximum size of a frame body, in either direction, until the handshake is complete. */
     public static final int HELLO_FRAME_MAX_BYTES = 64 << 10;
 
-    /** Longest body of a frame afterwards. */
+    /** The maximum size of a frame body after the handshake. */
     public static final int FRAME_MAX_BYTES = 16 << 20;
 
-    /** Most shards of a cluster. */
+    /** The maximum number of shards in a cluster. */
     public static final int SHARDS_MAX = 4096;
 
-    /** Most rows of one scan page. */
+    /** The maximum number of rows in one page of a scan. */
     public static final int PAGE_ROWS_MAX = 1000;
 
-    /** A page ends with the row that passes this many bytes of keys and values. */
+    /**
+     * The soft size limit of a scan page. A page ends with the row that takes the total size of its keys and values
+     * past this limit.
+     */
     public static final int PAGE_BYTES = 1 << 20;
 
-    /** Most bytes of a transaction or of restored rows: what fits into one entry of a log. */
+    /** The maximum size of a transaction or of a batch of restored rows, which must fit into one Raft log entry. */
     public static final int ENTRY_MAX_BYTES = VALUE_MAX_BYTES + PAGE_BYTES / 2;
 
-    /** Most conditions of a transaction, and most writes. */
+    /** The maximum number of conditions in a transaction, and also the maximum number of writes. */
     public static final int TXN_STEPS_MAX = 1024;
 
-    /** Most bytes of the values that one transaction reads and writes. */
+    /** The maximum total size of the values that one transaction reads and writes. */
     public static final int TXN_TOUCHED_MAX_BYTES = 3 * VALUE_MAX_BYTES;
 
-    /** Longest time to live, in ms: millions of years, and no sum with a shard's time overflows. */
+    /**
+     * The maximum TTL in milliseconds. It amounts to millions of years, yet adding it to a shard's current time cannot
+     * overflow.
+     */
     public static final long TTL_MAX_MS = 1L << 60;
 
     /** Highest version to which a restore may raise a shard. Later versions stay below 2^53, so they are exact in JavaScript. */
     public static final long RESTORED_VERSION_MAX = 1L << 52;
 
-    /** Most writes of one session that may wait for their answers at a time (HAZARDS E3). */
+    /** The maximum number of writes that one client session may have in flight at a time (HAZARDS E3). */
     public static final int SESSION_WINDOW = 1024;
 
-    /** Most faults in force in one node. */
+    /** The maximum number of injected faults that can be active on one node. */
     public static final int FAULTS_MAX = 64;
 
-    /** Most rules of all of them together. */
+    /** The maximum total number of rules of all active faults on one node. */
     public static final int FAULT_RULES_MAX = 1024;
 
-    /** Longest id of a fault, in characters. */
+    /** The maximum length of a fault id, in characters. */
     public static final int FAULT_ID_MAX = 64;
 
-    /** Longest description of a fault, in characters. */
+    /** The maximum length of a fault description, in characters. */
     public static final int FAULT_TEXT_MAX = 256;
 
-    /** Most probes that a node keeps: the newest. */
+    /** The maximum number of received connectivity probes that a node retains. The oldest are discarded first. */
     public static final int PROBES_MAX = 64;
 
-    /** Most events that a node remembers for who watches it: the newest. */
+    /** The maximum number of events that a node retains for diagnostics requests. The oldest are discarded first. */
     public static final int SIGHT_EVENTS_MAX = 256;
 
-    /** Most stretches of one term that a node tells of a log: the newest. */
+    /**
+     * The maximum number of term ranges (runs of log entries with the same term) that a node reports per log. Only the
+     * newest are reported.
+     */
     public static final int SIGHT_STRETCHES_MAX = 40;
 
-    /** Most entries of one log whose contents a node tells at a time: the newest. */
+    /**
+     * The maximum number of entry summaries that a node returns per log in one response. Only the newest entries are
+     * reported.
+     */
     public static final int ENTRY_TEXTS_MAX = 200;
 
     private Limits() {}
 
-    /** Why no cluster takes a write of these, as a sentence; null if one does. */
+    /**
+     * Validates the key and value of a write against the protocol limits. Returns the error as a sentence, or null if
+     * both are valid.
+     */
     public static String problem(byte[] key, byte[] value) {
         String problem = keyProblem(key);
         return problem == null ? valueProblem(value.length) : problem;
     }
 
-    /** Why no key can look like that, as a sentence; null if one can. */
+    /** Validates the length of a key. Returns the error as a sentence, or null if the key is valid. */
     public static String keyProblem(byte[] key) {
         if (key.length == 0) {
             return "A key cannot be empty.";
@@ -81,12 +99,15 @@ public final class Limits {
         return key.length <= KEY_MAX_BYTES ? null : "Key has " + key.length + " bytes; limit is " + KEY_MAX_BYTES + ".";
     }
 
-    /** Why no key can live for so many ms, as a sentence; null if one can. 0 stands for no end. */
+    /**
+     * Validates a TTL in milliseconds, where 0 means no expiry. Returns the error as a sentence, or null if the TTL is
+     * valid.
+     */
     public static String ttlProblem(long ttlMs) {
         return ttlMs >= 0 && ttlMs <= TTL_MAX_MS ? null : "A key cannot live for " + ttlMs + " ms.";
     }
 
-    /** Why no value can have so many bytes, as a sentence; null if one can. */
+    /** Validates the size of a value. Returns the error as a sentence, or null if the size is within the limit. */
     public static String valueProblem(long bytes) {
         return bytes <= VALUE_MAX_BYTES
                 ? null

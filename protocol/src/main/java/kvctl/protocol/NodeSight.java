@@ -3,10 +3,11 @@ package kvctl.protocol;
 import java.util.List;
 
 /**
- * What a node sees of its groups at one moment, and what has happened there lately: enough to draw Raft at work.
+ * A diagnostics snapshot of one node: the Raft state of its replicas and its recent events, in enough detail to
+ * visualize the Raft protocol.
  *
- * @param nowMs the node's own wall clock, ms since 1970
- * @param events the oldest first; a node remembers the last {@value Limits#SIGHT_EVENTS_MAX}
+ * @param nowMs the node's wall-clock time in epoch milliseconds
+ * @param events the recent events, oldest first; a node retains the last {@value Limits#MAX_DIAGNOSTIC_EVENTS}
  */
 public record NodeSight(int nodeId, long nowMs, List<Replica> replicas, List<Event> events) {
     public NodeSight {
@@ -14,7 +15,7 @@ public record NodeSight(int nodeId, long nowMs, List<Replica> replicas, List<Eve
         events = List.copyOf(events);
     }
 
-    /** Its replica of a group; null: it tells of none. */
+    /** Returns the node's replica of the given group, or null if the node reported none. */
     public Replica replica(int groupId) {
         return replicas.stream()
                 .filter(replica -> replica.groupId() == groupId)
@@ -23,19 +24,19 @@ public record NodeSight(int nodeId, long nowMs, List<Replica> replicas, List<Eve
     }
 
     /**
-     * One replica and its log.
+     * The Raft state of one replica and its log.
      *
-     * @param role the word of a {@link Role}
-     * @param votedFor node that has its vote of this term; 0: none
-     * @param leaderId leader of the term as far as known; 0: none
-     * @param electionLeftMs until it stands for election, if it hears no leader before; 0 on a leader
-     * @param electionMs how long it waits in all for that; 0 on a leader
-     * @param commitIndex of what its own log holds
-     * @param firstIndex of its log; what is before is only in the applied state
-     * @param stretches the last {@value Limits#SIGHT_STRETCHES_MAX} stretches of its log, the oldest first
-     * @param reads served by it since its node started, as in {@link ShardStatus}
-     * @param writes applied by it since its node started
-     * @param peers as the leader sees them; empty on others
+     * @param role the replica's role, as returned by {@link Role#word}
+     * @param votedFor the id of the node that the replica voted for in the current term, or 0 if it has not voted
+     * @param leaderId the id of the current term's leader, or 0 if unknown
+     * @param electionLeftMs the time until the replica starts an election unless it hears from a leader; 0 on a leader
+     * @param electionMs the full length of the current election timeout; 0 on a leader
+     * @param commitIndex the commit index, limited to the entries in this replica's own log
+     * @param firstIndex the first index in the log; earlier entries exist only as applied state
+     * @param stretches the last {@value Limits#MAX_REPORTED_TERM_RANGES} term ranges of the log, oldest first
+     * @param reads the number of reads that the replica has served since its node started, as in {@link ShardStatus}
+     * @param writes the number of writes that the replica has applied since its node started
+     * @param peers the replication progress of the followers; empty unless this replica is the leader
      */
     public record Replica(
             int groupId,
@@ -59,7 +60,10 @@ public record NodeSight(int nodeId, long nowMs, List<Replica> replicas, List<Eve
             peers = List.copyOf(peers);
         }
 
-        /** Term of the entry at an index; 0 if that is not in the log, or too far back. */
+        /**
+         * Returns the term of the log entry at {@code index}, or 0 if the entry is not in the log or precedes the
+         * reported term ranges.
+         */
         public long termAt(long index) {
             long term = 0;
             for (Stretch stretch : stretches) {
@@ -69,39 +73,40 @@ public record NodeSight(int nodeId, long nowMs, List<Replica> replicas, List<Eve
         }
     }
 
-    /** Entries of a log that follow each other and have one term; they end where the next stretch begins. */
+    /** A term range: a run of consecutive log entries with the same term. It ends where the next range starts. */
     public record Stretch(long firstIndex, long term) {}
 
     /**
-     * A follower as its leader sees it.
+     * The replication progress of one follower, as tracked by the leader.
      *
-     * @param matchIndex up to there its log is known to be equal
-     * @param nextIndex of the entry that is sent next: what lies between is on its way
-     * @param alive it answered lately
+     * @param matchIndex the highest index up to which the follower's log is known to match the leader's
+     * @param nextIndex the index of the next entry to send; the entries between {@code matchIndex} and this index are
+     *     in flight
+     * @param alive whether the follower has responded recently
      */
     public record Peer(int nodeId, long matchIndex, long nextIndex, boolean alive) {}
 
     /**
-     * Something that happened in the node.
-     *
-     * <table>
-     *   <caption>Kinds; there may be others in later releases</caption>
-     *   <tr><td>silence<td>it has heard nothing of the leader {@code peerId} for {@code value} ms
-     *   <tr><td>stands<td>it stands for election in {@code term}
-     *   <tr><td>votes<td>it votes for {@code peerId} in {@code term}
-     *   <tr><td>refuses<td>it gives {@code peerId} no vote
-     *   <tr><td>leads<td>it leads in {@code term}
-     *   <tr><td>follows<td>it follows {@code peerId} in {@code term}
-     *   <tr><td>steps-down<td>it leads no more; {@code text}: newer-term, no-majority or removed
-     *   <tr><td>hands-over<td>it asks {@code peerId} to stand for election at once
-     *   <tr><td>fault, healed<td>a fault begins or ends here; {@code text}: its id, then behind a blank what was
-     *       asked for; of no group
-     *   <tr><td>shards<td>the group, which it leads, has taken over {@code text}: numbers with blanks between
-     *   <tr><td>remark<td>its program has done something wrong, which {@code text} says
+     * An event in a node's history, such as a vote, a leader change or an injected fault.
+     * <table> <caption>Event kinds; later releases may add more</caption>
+     * <tr><td>silence<td>the replica has not heard from the leader {@code peerId} for {@code value} ms
+     * <tr><td>stands<td>the replica starts an election in {@code term}
+     * <tr><td>votes<td>the replica votes for {@code peerId} in {@code term}
+     * <tr><td>refuses<td>the replica denies its vote to {@code peerId}
+     * <tr><td>leads<td>the replica becomes leader in {@code term}
+     * <tr><td>follows<td>the replica becomes a follower of {@code peerId} in {@code term}
+     * <tr><td>steps-down<td>the leader steps down; {@code text} is the reason: newer-term, no-majority or removed
+     * <tr><td>hands-over<td>the leader transfers leadership by asking {@code peerId} to start an election immediately
+     * <tr><td>fault, healed<td>an injected fault starts or ends on this node; {@code text} is the fault id, a space and
+     * the description; the event belongs to no group
+     * <tr><td>shards<td>the group that this replica leads has taken over shards; {@code text} lists their ids,
+     * separated by spaces
+     * <tr><td>remark<td>the node's external program has misbehaved, as described by {@code text}
      * </table>
      *
-     * @param number larger than those of all events before it, also of those before a restart of the node
-     * @param atMs by the node's own wall clock, ms since 1970
+     * @param number a sequence number that is greater than that of every earlier event, even across restarts of the
+     *     node
+     * @param atMs the time of the event on the node's wall clock, in epoch milliseconds
      */
     public record Event(
             long number, long atMs, String kind, int groupId, long term, int peerId, long value, String text) {}

@@ -3,11 +3,11 @@ package kvctl.protocol;
 import java.util.List;
 
 /**
- * What a node says of itself.
+ * The status that a node reports about its process, its storage and its replicas.
  *
- * @param dataBytes bytes under its data directory
- * @param rssBytes resident memory of the process, 0 where it can't be read
- * @param faults ids of the faults that are in force here, made on purpose; empty on a sound node
+ * @param dataBytes the total size of the node's data directory
+ * @param rssBytes the resident memory of the process, or 0 if it cannot be determined
+ * @param faults the ids of the injected faults that are active on the node; empty on a healthy node
  */
 public record NodeStatus(
         int nodeId,
@@ -21,28 +21,32 @@ public record NodeStatus(
         List<Replica> replicas,
         List<String> faults) {
     /**
-     * Logs and tables of the node.
+     * The storage usage of the node's logs and tables.
      *
-     * @param lasts they are on disk; false: in memory, and gone when the process ends
-     * @param bytes what they take, with what is not in use any more
-     * @param livePercent how much of that is in use; garbage collection gives back the rest by and by
-     * @param cleanedBytes what it has given back since the node's start
-     * @param freeBytes what the disk, or the memory, can still take
-     * @param littleBytes with less than this free, the node takes nothing that makes it bigger
+     * @param lasts true if the data is persisted on disk; false if it is held in memory and lost when the process exits
+     * @param bytes the space used, including garbage that has not been reclaimed yet
+     * @param livePercent the percentage of {@code bytes} that is live data; garbage collection gradually reclaims the
+     *     rest
+     * @param cleanedBytes the space that garbage collection has reclaimed since the node started
+     * @param freeBytes the free space on the disk, or in memory
+     * @param littleBytes the low-space threshold: with less free space than this, the node rejects anything that would
+     *     increase its usage
      */
     public record Store(
             boolean lasts, long bytes, int livePercent, long cleanedBytes, long freeBytes, long littleBytes) {
-        /** The node takes no writes. */
+        /** Returns whether free space is below the threshold, so that the node rejects writes. */
         public boolean isFull() {
             return freeBytes < littleBytes;
         }
     }
 
     /**
-     * @param role the word of a {@link Role}
-     * @param leaderId leader of the term as far as known, 0 if not
-     * @param commitIndex what the group has committed, as far as the node knows
-     * @param peers match index per node id as the leader sees it; empty on followers
+     * The status of one replica on the node.
+     *
+     * @param role the replica's role, as returned by {@link Role#word}
+     * @param leaderId the id of the current term's leader, or 0 if unknown
+     * @param commitIndex the group's commit index, as far as this node knows it
+     * @param peers the match index of each peer as tracked by the leader; empty on followers
      */
     public record Replica(
             int groupId,
@@ -58,12 +62,16 @@ public record NodeStatus(
             long keys,
             List<Peer> peers)
             implements Voice {
-        /** Whether this leader's log does not reach back to what the follower has, which needs a snapshot first. */
+        /**
+         * Returns whether the given follower needs a snapshot, because this leader's log no longer contains the next
+         * entry that the follower is missing.
+         */
         public boolean owesSnapshot(int followerId) {
             return peers.stream()
                     .anyMatch(peer -> peer.nodeId() == followerId && peer.matchIndex() + 1 < firstLogIndex);
         }
     }
 
+    /** The replication progress and liveness of one follower, as tracked by the leader. */
     public record Peer(int nodeId, long matchIndex, boolean alive) {}
 }

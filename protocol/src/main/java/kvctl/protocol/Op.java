@@ -3,8 +3,9 @@ package kvctl.protocol;
 import java.util.Locale;
 
 /**
- * What is done to keys, by whichever door it comes in. Each row says what stands on the wire and in the log; the codes there
- * were released, so never change or reuse one.
+ * An operation on keys, independent of the protocol (native, HTTP or RESP) through which it was requested. Each
+ * constant defines the operation's code and fields on the wire and in the Raft log. These codes have been released, so
+ * never change or reuse one.
  */
 public enum Op {
     GET(1, 0, false, false),
@@ -29,12 +30,12 @@ public enum Op {
         this.hasValue = hasValue;
     }
 
-    /** First byte of its entries in the logs of groups; 0: it reads, and has none. */
+    /** Returns the first byte of this operation's Raft log entries, or 0 for a read, which is not logged. */
     public int logCode() {
         return logCode;
     }
 
-    /** Whose entries begin so; null if none do. */
+    /** Returns the operation whose Raft log entries start with the given byte, or null if there is none. */
     public static Op ofLog(int code) {
         for (Op op : ALL) {
             if (op.logCode == code && code != 0) {
@@ -44,12 +45,12 @@ public enum Op {
         return null;
     }
 
-    /** First byte of its requests. */
+    /** Returns the first byte of this operation's requests on the wire. */
     int wireCode() {
         return wireCode;
     }
 
-    /** Whose requests begin so; null if none do. */
+    /** Returns the operation whose requests start with the given byte, or null if there is none. */
     static Op ofWire(int code) {
         for (Op op : ALL) {
             if (op.wireCode == code) {
@@ -59,27 +60,27 @@ public enum Op {
         return null;
     }
 
-    /** Asks something of one key, by a {@link Request.Get}. */
+    /** Returns whether this operation reads a single key, and is therefore sent as a {@link Request.Get}. */
     public boolean readsKey() {
         return !writes() && this != SCAN;
     }
 
-    /** Changes a key, so there is a {@link Request.Write} for it. */
+    /** Returns whether this operation modifies a key, and is therefore sent as a {@link Request.Write}. */
     public boolean writes() {
         return logCode != 0;
     }
 
-    /** It may depend on the version that the key has. */
+    /** Returns whether this operation can be conditional on the key's current version. */
     public boolean hasVersion() {
         return hasVersion;
     }
 
-    /** It brings a value. */
+    /** Returns whether requests for this operation carry a value. */
     public boolean hasValue() {
         return hasValue;
     }
 
-    /** Its name for people and in figures. */
+    /** Returns the lower-case name of this operation, as used in messages and metrics. */
     public String word() {
         return word;
     }

@@ -16,24 +16,33 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * Who listens on a port of this machine; known on Linux only.
+ * A listening TCP socket on this host and the user who owns it. The information comes from {@code /proc/net}, so it is
+ * available only on Linux.
  *
- * @param address in hexadecimal, as the system keeps it
- * @param userId of the process; 0: root
- * @param inode of its socket
+ * @param address the local address, in the kernel's hexadecimal notation
+ * @param userId the user id of the listening process; 0 is root
+ * @param inode the inode number of the socket
  */
 public record PortOwner(String address, long userId, String inode) {
     private static final Path TABLE = Path.of("/proc/net/tcp");
     private static final Path TABLE_6 = Path.of("/proc/net/tcp6");
     private static final String LISTENING = "0A";
 
-    /** 127.0.0.0/8, also as an address of IPv6, and ::1. */
+    /**
+     * Matches loopback addresses in the kernel's hexadecimal notation: 127.0.0.0/8, its IPv4-mapped IPv6 form, and ::1.
+     */
     private static final String LOOPBACK = "(0{16}FFFF0000)?.{6}7F|0{24}01000000";
 
-    /** The size of a read, less than a line has: the system looks for as many sockets as fill it. */
+    /**
+     * The read buffer size for the socket tables. It is smaller than one line, because the kernel looks up as many
+     * sockets as it takes to fill the buffer.
+     */
     private static final int PIECE_BYTES = 128;
 
-    /** All who listen on the port, on whichever address; empty where the system does not tell. */
+    /**
+     * Returns all sockets that listen on the port, on any address. Returns an empty list if the operating system does
+     * not provide this information.
+     */
     public static List<PortOwner> listeners(int port) {
         List<PortOwner> all = new ArrayList<>();
         String suffix = String.format(Locale.ROOT, ":%04X", port);
@@ -52,12 +61,15 @@ public record PortOwner(String address, long userId, String inode) {
         return all;
     }
 
-    /** The ports on which other machines reach this one, by the inode of their socket; empty where the system does not tell. */
+    /**
+     * Returns the listening ports that other hosts can reach, keyed by socket inode. Returns an empty map if the
+     * operating system does not provide this information.
+     */
     public static Map<String, Integer> exposed() {
         Map<String, Integer> ports = new HashMap<>();
         for (Path table : List.of(TABLE, TABLE_6)) {
             try (InputStream in = new BufferedInputStream(new FileInputStream(table.toFile()), PIECE_BYTES)) {
-                line(in); // the names of the columns
+                line(in); // Skip the header line.
                 for (String line = line(in); line.contains(" " + LISTENING + " "); line = line(in)) {
                     PortOwner found = of(line, "");
                     String[] place = found.address.split(":", 2);
@@ -72,7 +84,10 @@ public record PortOwner(String address, long userId, String inode) {
         return ports;
     }
 
-    /** The socket of a line if it listens on a port with that ending, else null. */
+    /**
+     * Parses one line of a socket table. Returns null unless the socket is listening and its local address field ends
+     * with {@code suffix}, which selects the port.
+     */
     private static PortOwner of(String line, String suffix) {
         String[] fields = line.strip().split("\\s+");
         return fields.length > 9 && fields[1].endsWith(suffix) && fields[3].equals(LISTENING)
@@ -84,14 +99,15 @@ public record PortOwner(String address, long userId, String inode) {
     }
 
     /**
-     * The one who listens on the port at that very address, or null. The tables begin with sockets that listen, and are read only as far
-     * as he stands: to come to their end takes the system milliseconds, and a program may open many connections at once.
+     * Returns the socket that listens on exactly the given address and port, or null if there is none. The socket
+     * tables list listening sockets first, and reading stops at the first match, because the kernel needs milliseconds
+     * to produce a whole table and a program may open many connections at once.
      */
     private static PortOwner listener(String exact, int port) {
         String suffix = String.format(Locale.ROOT, ":%04X", port);
         for (Path table : List.of(TABLE_6, TABLE)) {
             try (InputStream in = new BufferedInputStream(new FileInputStream(table.toFile()), PIECE_BYTES)) {
-                line(in); // the names of the columns
+                line(in); // Skip the header line.
                 for (String line = line(in); line.contains(" " + LISTENING + " "); line = line(in)) {
                     PortOwner found = of(line, suffix);
                     if (found != null && found.address.endsWith(exact)) {
@@ -105,7 +121,7 @@ public record PortOwner(String address, long userId, String inode) {
         return null;
     }
 
-    /** The next line; empty at the end. */
+    /** Reads the next line, or returns an empty string at the end of the stream. */
     private static String line(InputStream in) throws IOException {
         StringBuilder line = new StringBuilder();
         for (int next = in.read(); next >= 0 && next != '\n'; next = in.read()) {
@@ -115,8 +131,9 @@ public record PortOwner(String address, long userId, String inode) {
     }
 
     /**
-     * False if the address is one of this machine that only it reaches, and its port is not held by this user or root. A
-     * node that is down leaves its port to anybody, who must not be told a secret.
+     * Returns whether it is safe to send a secret to the given address. The result is false for a loopback address
+     * whose port is not owned by the current user or root. While a node is down, any local user can bind its port, and
+     * must not receive the token.
      */
     public static boolean isOurs(String host, int port) {
         try {
@@ -128,13 +145,16 @@ public record PortOwner(String address, long userId, String inode) {
             PortOwner exact = listener(hexadecimal(address.getAddress()), port);
             return isHeldBy(self, exact == null ? listeners(port) : List.of(exact), address.getAddress());
         } catch (UnknownHostException e) {
-            return true; // Nobody will be reached.
+            return true; // The host cannot be resolved, so the secret will not be sent anywhere.
         } catch (IOException e) {
             return false;
         }
     }
 
-    /** Who listens on the very address gets its connections; only without him those that listen on all. */
+    /**
+     * Returns whether connections to the address go to a socket owned by the given user or by root. A socket bound to
+     * the exact address takes precedence over sockets bound to the wildcard address.
+     */
     static boolean isHeldBy(long userId, List<PortOwner> listeners, byte[] address) {
         String exact = hexadecimal(address);
         List<PortOwner> holders =
@@ -150,8 +170,9 @@ public record PortOwner(String address, long userId, String inode) {
     private static String hexadecimal(byte[] address) {
         StringBuilder digits = new StringBuilder();
         for (int i = 0; i < address.length; i++) {
+            // The kernel prints each 32-bit word in little-endian order.
             digits.append(String.format(
-                    Locale.ROOT, "%02X", address[i / 4 * 4 + 3 - i % 4])); // Words of four bytes, the last first.
+                    Locale.ROOT, "%02X", address[i / 4 * 4 + 3 - i % 4]));
         }
         return digits.toString();
     }

@@ -1,8 +1,8 @@
 package kvctl.protocol;
 
 /**
- * The bytes from the other side are not what this protocol says. The only exception that decoding throws; the
- * connection it came from is not to be used any more (HAZARDS A6). The message is one line for a human.
+ * Thrown when received bytes violate the protocol. This is the only exception that decoding throws, and the connection
+ * that delivered the bytes must not be used afterwards (HAZARDS A6). The message is a single human-readable line.
  */
 public final class ProtocolException extends Exception {
     public ProtocolException(String message) {

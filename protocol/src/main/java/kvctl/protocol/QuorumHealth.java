@@ -5,22 +5,27 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What a group can still decide, by what its nodes say at one moment. Whether one certain node can be taken away for good is asked
- * more strictly, by {@code kvctl.cli.command.node.RemovalSafetyCheck}: the others must have all that it has.
+ * The quorum health of a replica group: whether it can commit writes and how many more failures it tolerates, based on
+ * what its nodes report at one point in time. {@code kvctl.cli.command.node.RemovalSafetyCheck} applies a stricter test
+ * before a specific node is removed permanently: the other nodes must have all of its data.
  *
- * @param leaderId 0: no node leads it
- * @param together members that vote, follow the leader and reach it, itself counted; without one the most that reach each other
- * @param members how many there are
- * @param needed how many of them must be together
- * @param isUntold its nodes run a program that says nothing of roles, so nobody knows what it can decide
+ * @param leaderId the id of the leader, or 0 if the group has none
+ * @param connectedVoters the number of voters that follow the leader and can reach it, including the leader; without a
+ *     leader, the largest number of voters that can reach each other
+ * @param memberCount the number of members of the group
+ * @param quorumSize the number of connected voters that the group needs to make progress
+ * @param rolesUnknown whether the nodes run an external program that does not report roles, so that the quorum cannot
+ *     be assessed
  */
 public record QuorumHealth(int leaderId, int together, int members, int needed, boolean isUntold) {
-    /** The size of the smallest group that can lose a node. */
+    /** The size of the smallest replica group that tolerates the failure of one node. */
     public static final int FEWEST_THAT_SPARE_ONE = 3;
 
     /**
-     * @param voices of its replicas that answer, by node id
-     * @param faults rules that are in force
+     * Computes the quorum health of a group.
+     *
+     * @param replicas the reported state of each replica that responded, by node id
+     * @param faults the active fault rules that separate nodes
      */
     public static QuorumHealth of(
             ShardMap.Group group, Map<Integer, ? extends Voice> voices, Collection<Fault> faults) {
@@ -40,11 +45,15 @@ public record QuorumHealth(int leaderId, int together, int members, int needed, 
                 group.nodeIds().size(),
                 leader != null && voices.get(leader).term() == 0
                         ? 1
-                        : group.majority(), // Not elected, as Redis' master.
+                        // A leader in term 0 was not elected, like a Redis master, and needs no majority.
+                        : group.majority(),
                 areUntold(voices.values()));
     }
 
-    /** The most of these nodes that one of them reaches, itself counted. */
+    /**
+     * Returns the largest number of the given nodes that any one of them can reach despite the fault rules, including
+     * itself.
+     */
     public static int mostTogether(Collection<Fault> rules, Collection<Integer> nodeIds) {
         return nodeIds.stream()
                 .mapToInt(a ->
@@ -53,22 +62,28 @@ public record QuorumHealth(int leaderId, int together, int members, int needed, 
                 .orElse(0);
     }
 
-    /** The two nodes can't talk to each other, though they may not have noticed yet. */
+    /** Returns whether a fault rule prevents the two nodes from communicating, even if they have not noticed yet. */
     private static boolean part(Collection<Fault> rules, int a, int b) {
         return rules.stream().anyMatch(rule -> rule.parts(a, b));
     }
 
-    /** Some replicas answer, and all of them are programs that say nothing of roles. */
+    /**
+     * Returns whether at least one replica responded and all responding replicas are external programs that do not
+     * report roles.
+     */
     public static boolean areUntold(Collection<? extends Voice> voices) {
         return !voices.isEmpty() && voices.stream().allMatch(voice -> voice.is(Role.UNTOLD));
     }
 
-    /** How many more nodes it can lose before its writes wait. Below 0: so many must come back. */
+    /**
+     * Returns how many more nodes the group can lose before writes block. A negative result is the number of nodes that
+     * must recover before writes can proceed.
+     */
     public int spare() {
         return together - needed;
     }
 
-    /** It takes writes. */
+    /** Returns whether the group has a leader and a quorum, so that it can accept writes. */
     public boolean isServing() {
         return leaderId != 0 && spare() >= 0;
     }
