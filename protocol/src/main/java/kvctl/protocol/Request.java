@@ -3,43 +3,49 @@ package kvctl.protocol;
 import java.util.List;
 
 /**
- * What a client asks of a node. Keys and values are bytes. A request is one frame; its correlation id and the time that
- * the client still gives it travel beside it (HAZARDS A4).
+ * A request from a client to a node. Keys and values are byte arrays. Each request is sent in one frame, together with
+ * its correlation id and the client's remaining timeout (HAZARDS A4).
  */
 public sealed interface Request {
-    /** What it does to keys; null if it is about something else. */
+    /** Returns the operation that this request performs on keys, or null if it is another kind of request. */
     default Op op() {
         return null;
     }
 
-    /** The one key that it is about, which decides where it goes; null if there is none. */
+    /** Returns the key that determines which shard this request is routed to, or null if there is none. */
     default byte[] key() {
         return null;
     }
 
-    /** Bytes of keys and values in it, which whoever takes it has to hold. */
+    /** Returns the total size of the keys and values in this request, which the receiver has to hold in memory. */
     default int payloadBytes() {
         return key() == null ? 0 : key().length;
     }
 
-    /** The protocol version that a node must speak to be asked this; an older node would end the connection. */
+    /**
+     * Returns the minimum protocol version that a node must support to receive this request. An older node would close
+     * the connection.
+     */
     default int leastVersion() {
         return Hello.OLDEST_VERSION;
     }
 
-    /** A request that changes one key; it takes effect at most once per (shard, session, seq). */
+    /** A request that modifies one key. It takes effect at most once per (shard, session, sequence number). */
     sealed interface Write extends Request {
         Tag tag();
 
         @Override
         byte[] key();
 
-        /** Version that the key must have; what 0 means depends on {@link #op}, which may not look at it either. */
+        /**
+         * Returns the version that the key must have for the write to take effect. The meaning of 0 depends on the
+         * {@link #op}, and some operations ignore the version.
+         */
         default long expectedVersion() {
             return 0;
         }
 
-        /** Empty if there is none. */
+        /** Returns the value to write, or an empty array if the operation has no value. */
         byte[] value();
 
         @Override
@@ -47,7 +53,7 @@ public sealed interface Request {
             return key().length + value().length;
         }
 
-        /** The write with these fields; what its {@code op} does not have is left out. */
+        /** Creates the write request for the given operation. Arguments that the operation does not use are ignored. */
         static Write of(Op op, Tag tag, byte[] key, long expectedVersion, byte[] value) {
             return switch (op) {
                 case PUT -> new Put(tag, key, value);
@@ -60,25 +66,26 @@ public sealed interface Request {
     }
 
     /**
-     * Names one write so that a repeat of it is recognised (HAZARDS E1-E8).
+     * A request id, which identifies one write so that retries of it are deduplicated (HAZARDS E1-E8).
      *
-     * @param sessionMs when the client opened the session for this shard, ms since 1970 by its own clock; sessions that
-     *     were pushed out of a full table are told from new ones by it, so a wrong clock costs a round trip, never
-     * safety
-     * @param sessionRandom random part of the session's name
-     * @param seq number of the write in its session, from 1
-     * @param answeredBelow the client has the answers of all writes with a lower seq and will never repeat them
+     * @param sessionMs the time at which the client opened the session for this shard, in epoch milliseconds on the
+     *     client's clock. The shard uses it to distinguish new sessions from those evicted from a full session table,
+     *     so a wrong clock costs a round trip but never affects safety
+     * @param sessionRandom the random part of the session id
+     * @param seq the sequence number of the write within its session, starting at 1
+     * @param answeredBelow the client has received the responses to all writes with a lower sequence number, and will
+     *     never retry them
      */
     record Tag(long sessionMs, long sessionRandom, long seq, long answeredBelow) {
         private static final int WHAT_BITS = 21;
         private static final long WHAT_MASK = (1L << WHAT_BITS) - 1;
 
         /**
-         * The tag of a write that has a name of its own, instead of a number in a session, so that a client that remembers
-         * nothing can repeat it.
+         * Creates the request id of a write that has a client-chosen idempotency key instead of a sequence number in a
+         * session, so that a stateless client can retry it.
          *
-         * @param what a hash of what is written; only its last bits count
-         * @param sentMs since 1970; may differ in a repeat
+         * @param contentHash a hash of the write's content, of which only the low 21 bits are used
+         * @param sentMs the send time in epoch milliseconds, which may differ in a retry
          */
         public static Tag named(long name, long what, long sentMs) {
             return new Tag(0, name, sentMs << WHAT_BITS | what & WHAT_MASK, 1);
@@ -88,29 +95,34 @@ public sealed interface Request {
             return sessionMs == 0;
         }
 
-        /** See {@link #named}; of named writes only. */
+        /** Returns the send time in epoch milliseconds. Valid only for a request id created by {@link #named}. */
         public long sentMs() {
             return seq >>> WHAT_BITS;
         }
 
-        /** See {@link #named}; of named writes only. */
+        /**
+         * Returns the low bits of the hash of the write's content. Valid only for a request id created by
+         * {@link #named}.
+         */
         public long what() {
             return seq & WHAT_MASK;
         }
     }
 
     /**
-     * Read of one key, as fresh as the cluster's topology says: linearizable unless that asks for less.
+     * Reads one key at the cluster's default consistency level, which is linearizable unless the topology configures a
+     * weaker one.
      *
-     * @param op what is asked of the key: {@link Op#GET} its value
+     * @param op the read operation; {@link Op#GET} returns the key's value
      */
     record Get(Op op, byte[] key) implements Request {
-        /** Reads the value. */
+        /** Creates a request for the value of the key. */
         public Get(byte[] key) {
             this(Op.GET, key);
         }
     }
 
+    /** Sets the value of a key unconditionally. */
     record Put(Tag tag, byte[] key, byte[] value) implements Write {
         @Override
         public Op op() {
@@ -118,7 +130,7 @@ public sealed interface Request {
         }
     }
 
-    /** Puts {@code value} behind the key's value; a missing key counts as empty. */
+    /** Appends {@code value} to the key's current value. A missing key is treated as empty. */
     record Append(Tag tag, byte[] key, byte[] value) implements Write {
         @Override
         public Op op() {
@@ -126,7 +138,10 @@ public sealed interface Request {
         }
     }
 
-    /** Removes the key if its version is {@code expectedVersion}; 0 means: whichever it is. */
+    /**
+     * Deletes the key if its version is {@code expectedVersion}. An expected version of 0 makes the delete
+     * unconditional.
+     */
     record Delete(Tag tag, byte[] key, long expectedVersion) implements Write {
         private static final byte[] NOTHING = new byte[0];
 
@@ -145,7 +160,10 @@ public sealed interface Request {
         }
     }
 
-    /** Puts {@code value} if the key's version is {@code expectedVersion}; 0 means: if there is no such key. */
+    /**
+     * A compare-and-set, which writes {@code value} if the key's version is {@code expectedVersion}. An expected
+     * version of 0 means that the key must not exist.
+     */
     record Cas(Tag tag, byte[] key, long expectedVersion, byte[] value) implements Write {
         @Override
         public Op op() {
@@ -154,8 +172,8 @@ public sealed interface Request {
     }
 
     /**
-     * A transaction; like a {@link Write} it takes effect at most once. The answer is {@link Response.Committed} or {@link
-     * Response.Unmet}.
+     * Executes a transaction. Like a {@link Write}, it takes effect at most once. The response is
+     * {@link Response.Committed} or {@link Response.Unmet}.
      */
     record Transact(Tag tag, Txn txn) implements Request {
         @Override
@@ -175,15 +193,16 @@ public sealed interface Request {
     }
 
     /**
-     * Asks a shard's leader for the next {@link Response.Events}. Nodes keep only the latest ones, and refuse with CONFLICT if
-     * some that were asked for are gone.
+     * Long-polls a shard's leader for the next {@link Response.Events}. Nodes retain only recent events, and reject the
+     * request with CONFLICT if some of the requested ones have been discarded.
      *
-     * @param watched the key or the prefix
-     * @param afterVersion of the shard; or {@link #NOW}, which is answered at once
-     * @param waitMs for a first event, after which the answer is that there was none
+     * @param watched the watched key or prefix
+     * @param afterVersion the shard version after which events are requested, or {@link #NOW}, which gets an immediate
+     *     response
+     * @param waitMs how long to wait for the first event before responding with an empty list
      */
     record Watch(int shardId, KeyEvent.Scope scope, byte[] watched, long afterVersion, long waitMs) implements Request {
-        /** The version that stands for the shard's latest one. */
+        /** A value for {@code afterVersion} that means the shard's current version. */
         public static final long NOW = -1;
 
         @Override
@@ -198,16 +217,17 @@ public sealed interface Request {
     }
 
     /**
-     * One page of a shard's keys in unsigned byte order, as of one moment within the shard; as fresh as a {@link Get}.
+     * Reads one page of a shard's keys in unsigned byte order. The page reflects a single point in time within the
+     * shard, at the same consistency level as a {@link Get}.
      *
-     * @param prefix only keys that begin with it
-     * @param from first key to return (inclusive); empty for the beginning
-     * @param limit most rows in the page, or {@link #COUNT}
+     * @param prefix only keys that start with this prefix are returned
+     * @param from the first key to return (inclusive), or empty to start at the beginning
+     * @param limit the maximum number of rows in the page, or {@link #COUNT}
      */
     record Scan(int shardId, byte[] prefix, byte[] from, int limit) implements Request {
         /**
-         * As a limit: the rows are counted, and {@link Response.Counted} tells how many. A node that is too old to count
-         * refuses it as a page that is too long.
+         * A special {@code limit} that counts the rows instead of returning them; the response is
+         * {@link Response.Counted}. An older node that does not support counting rejects it as an oversized page limit.
          */
         public static final int COUNT = Integer.MAX_VALUE;
 
@@ -222,7 +242,7 @@ public sealed interface Request {
         }
     }
 
-    /** A {@link Get}, {@link Scan} or {@link ReadView} that says for itself how fresh its answer has to be. */
+    /** Wraps a {@link Get}, {@link Scan} or {@link ReadView} with an explicit consistency requirement. */
     record ReadAs(Request read, Freshness freshness) implements Request {
         @Override
         public int payloadBytes() {
@@ -230,7 +250,7 @@ public sealed interface Request {
         }
     }
 
-    /** A write, except for a cas, that says for itself when it is to be acknowledged. */
+    /** Wraps a write with an explicit acknowledgement level. A compare-and-set cannot be wrapped. */
     record AckBy(Write write, Ack ack) implements Request {
         @Override
         public int payloadBytes() {
@@ -239,10 +259,11 @@ public sealed interface Request {
     }
 
     /**
-     * A get, put or append that is answered as if it came alone, and whose way through the node can be asked for afterwards.
-     * A node that is older than this request ends the connection instead.
+     * Wraps a get, put or append to enable request tracing. The response is the same as without the wrapper, and the
+     * trace can be fetched afterwards. A node that predates this request type closes the connection instead.
      *
-     * @param wayId chosen by who asks, for {@link GetWay}; 0: it is not remembered
+     * @param wayId the trace id, chosen by the client for use with {@link GetWay}; if it is 0, the trace is not
+     *     retained
      */
     record Explain(long wayId, Request request) implements Request {
         @Override
@@ -251,28 +272,30 @@ public sealed interface Request {
         }
     }
 
-    /** Asks a node for the way of a request; it remembers the last ones. */
+    /** Fetches the trace of an earlier {@link Explain} request. A node retains only the most recent traces. */
     record GetWay(long wayId) implements Request {}
 
     /**
-     * One page of a shard as it was at one moment, for who needs all of it to fit together. The node that answers the
-     * first page keeps that moment as long as it is read, and no other one knows it. A follower may be asked, too: it
-     * answers when it has all that was acknowledged before the request, or at once if it is asked for a stale moment.
+     * Reads one page of a point-in-time snapshot of a shard, for callers that need all pages to be consistent. The node
+     * that serves the first page keeps the snapshot open while it is being read, and no other node can serve the later
+     * pages. A follower can serve a snapshot too: it responds once it has all writes that were acknowledged before the
+     * request, or immediately if a stale snapshot is requested.
      *
-     * @param viewId names the moment, as the first page told it; 0: now
-     * @param from first key to return (inclusive); empty for the beginning
+     * @param viewId the snapshot id that was returned with the first page, or 0 to open a new snapshot
+     * @param from the first key to return (inclusive), or empty to start at the beginning
      */
     record ReadView(int shardId, long viewId, byte[] from) implements Request {}
 
     /**
-     * Restores keys of a backup, each with a new version; like a {@link Write} it takes effect at most once. A
-     * key that exists stays as it is, for it was written since. The answer is {@link Response.Written} with the number
-     * of rows that were put back in place of a size, or, if there are no rows and the shard is not empty, {@link
-     * Response.Unchanged} with the number of its keys in place of a version.
+     * Restores keys from a backup, each with a new version. Like a {@link Write}, it takes effect at most once. An
+     * existing key is left unchanged, because it was written after the backup. The response is
+     * {@link Response.Written}, with the number of restored rows in place of the value size. If there are no rows and
+     * the shard is not empty, the response is {@link Response.Unchanged}, with the shard's key count in place of the
+     * version.
      *
-     * @param version of the shard from now on, unless it is higher already: restored keys and later writes get higher
-     * versions. If this raises the shard's version, its watches fail
-     * @param rows of this shard; none: asks whether it is empty
+     * @param version the shard's new version, unless its version is already higher; restored keys and later writes get
+     *     higher versions. If this raises the shard's version, its watches fail
+     * @param rows the rows to restore into this shard; an empty list only checks whether the shard is empty
      */
     record Restore(Tag tag, int shardId, long version, List<Response.Row> rows) implements Request {
         public Restore {
@@ -294,63 +317,74 @@ public sealed interface Request {
         }
     }
 
-    /** Asks any node for the shard map and the leaders that it knows. */
+    /** Requests the shard map and the known group leaders from any node. */
     record GetMap() implements Request {}
 
-    /** Asks a node about itself and its replicas. */
+    /** Requests the status of a node and its replicas. */
     record GetStatus() implements Request {}
 
-    /** Asks the node, if it leads the group, to hand leadership to another replica. */
+    /**
+     * Requests a leadership transfer to another replica. It takes effect only if the receiving node leads the group.
+     */
     record TransferLeadership(int groupId, int toNodeId) implements Request {}
 
     /**
-     * Asks the controller's leader for the next configuration. A repeat with the same id gets the first answer.
+     * Requests a configuration change from the controller's leader. A retry with the same id receives the original
+     * response.
      *
-     * @param idMs first part of the request's own id: when it was made, ms since 1970
-     * @param idRandom second part, random
-     * @param expectedNumber only if this is the newest configuration's number (HAZARDS G3); 0: whichever it is
-     * @param planOnly says what would be done, and does nothing
+     * @param idMs the first part of the request id: the creation time in epoch milliseconds
+     * @param idRandom the second, random part of the request id
+     * @param expectedNumber the change is applied only if the latest configuration has this number (HAZARDS G3); 0
+     *     applies it unconditionally
+     * @param planOnly whether this is a dry run, which returns the plan and changes nothing
      */
     record Reconfigure(long idMs, long idRandom, long expectedNumber, boolean planOnly, Change change)
             implements Request {}
 
-    /** Linearizable read of a configuration; {@code number} 0: the newest. */
+    /** Reads the configuration with the given number linearizably. The number 0 selects the latest configuration. */
     record GetConfiguration(long number) implements Request {}
 
     /**
-     * Asks the controller's leader to pause, resume or throttle moves.
+     * Requests that the controller's leader pause, resume or throttle shard migrations.
      *
-     * @param paused null: as it is
-     * @param bytesPerS 0: as fast as it goes; negative: as it is
+     * @param paused whether migrations are paused, or null to keep the current setting
+     * @param bytesPerS the bandwidth limit; 0 means unlimited, and a negative value keeps the current setting
      */
     record SteerMoves(Boolean paused, long bytesPerS) implements Request {}
 
-    /** A request about a node's machine. A node that is older than these requests ends the connection instead. */
+    /**
+     * A request that concerns a node's host. A node that predates these request types closes the connection instead of
+     * responding.
+     */
     sealed interface OfMachine extends Request {}
 
-    /** Asks a node for its {@link Vitals}. */
+    /** Requests a node's host health report ({@link Vitals}). */
     record GetVitals() implements OfMachine {}
 
-    /** Tells a node that a backup of its cluster is complete. */
+    /** Notifies a node that a backup of its cluster has completed. */
     record NoteBackup() implements OfMachine {}
 
-    /** Asks a node about the shards of its replicas. */
+    /** Requests the status of the shards that a node's replicas hold. */
     record GetShards() implements Request {}
 
-    /** Asks a node which release it runs. One that is older than this request ends the connection instead. */
+    /**
+     * Requests the release that a node is running. A node that predates this request type closes the connection
+     * instead.
+     */
     record GetVersion() implements Request {}
 
     /**
-     * Asks a node what it sees of its groups. One that is older than this request ends the connection instead.
+     * Requests a diagnostics snapshot ({@link NodeSight}) of a node's replicas. A node that predates this request type
+     * closes the connection instead.
      *
-     * @param after number of the last event that is known already; 0: none
+     * @param after the sequence number of the last event that the client has already received, or 0 if there is none
      */
     record GetSight(long after) implements Request {}
 
     /**
-     * Asks a node what the last entries of its logs hold.
+     * Requests summaries of the latest entries in each of a node's Raft logs.
      *
-     * @param count of each log, at most {@value Limits#ENTRY_TEXTS_MAX}
+     * @param count the number of entries per log, at most {@value Limits#MAX_ENTRY_SUMMARIES}
      */
     record GetEntryTexts(int count) implements Request {
         @Override
@@ -360,8 +394,8 @@ public sealed interface Request {
     }
 
     /**
-     * Has a follower stand for election at once, even if its leader is well. The leader's lease does not end first, so only
-     * nodes that allow faults obey.
+     * Forces a follower to start an election immediately, even if its leader is healthy. This does not wait for the
+     * leader's lease to expire, so only nodes with fault injection enabled accept it.
      */
     record Campaign(int groupId) implements Request {
         @Override
@@ -370,12 +404,16 @@ public sealed interface Request {
         }
     }
 
-    /** For a node that runs somebody's own program. kvctl's own nodes refuse it, and older ones end the connection. */
+    /**
+     * A request for a node that runs a user's external program. Regular kvctl nodes reject it, and older ones close the
+     * connection.
+     */
     sealed interface OfPrograms extends Request {}
 
     /**
-     * Puts {@code value} if the key holds {@code expected}: programs know no versions. Like a {@link Write} it takes effect at
-     * most once. If it takes none, the answer is {@link Response.Unchanged}, with the version 0 if there is no such key, else 1.
+     * A compare-and-set by value for external programs, which have no key versions: writes {@code value} if the key's
+     * current value is {@code expected}. Like a {@link Write}, it takes effect at most once. If the comparison fails,
+     * the response is {@link Response.Unchanged}, with version 0 if the key does not exist and version 1 otherwise.
      */
     record CasValue(Tag tag, byte[] key, byte[] expected, byte[] value) implements OfPrograms {
         @Override
@@ -385,9 +423,10 @@ public sealed interface Request {
     }
 
     /**
-     * Hands the program a message from a client. The answer is a {@link Response.Value} with the body of its reply.
+     * Delivers a client message to the external program. The response is a {@link Response.Value} that contains the
+     * body of the program's reply.
      *
-     * @param body a JSON object, in UTF-8
+     * @param body a JSON object, encoded as UTF-8
      */
     record Send(byte[] body) implements OfPrograms {
         @Override
@@ -397,21 +436,23 @@ public sealed interface Request {
     }
 
     /**
-     * About faults made on purpose. Each node answers for itself, and only if it was started for it and is asked from its
-     * own machine; otherwise with {@link Response.Code#FORBIDDEN}. It answers also while its disk or its replicas stand
-     * still.
+     * A fault injection request. Each node handles these requests for itself, and only if it was started with fault
+     * injection enabled and the request comes from its own host; otherwise it responds with
+     * {@link Response.Code#FORBIDDEN}. The node responds even while its disk or its replicas are stalled.
      */
     sealed interface OfFaults extends Request {}
 
     /**
-     * Puts a fault in force; what is acknowledged with {@link Response.FaultsReply} holds from then on. One with the same
-     * id is replaced. Nothing of it is stored: it ends with the process, too.
+     * Injects a fault, which is active by the time it is acknowledged with {@link Response.FaultsReply}. It replaces
+     * any fault with the same id. Faults are not persisted, so they also end when the process exits.
      *
-     * @param id 1 to {@value Limits#FAULT_ID_MAX} letters, digits, dots, hyphens and underscores
-     * @param description what was asked for; at most {@value Limits#FAULT_TEXT_MAX} characters
-     * @param rules those that {@link Fault#concerns concern} the node; a link's rule goes to the nodes at both ends
-     * @param forMs it heals by itself after so long; 0: never
-     * @param seed of its dice
+     * @param id the fault id: 1 to {@value Limits#MAX_FAULT_ID_LENGTH} letters, digits, dots, hyphens and underscores
+     * @param description a description of the requested fault, at most {@value Limits#MAX_FAULT_DESCRIPTION_LENGTH}
+     *     characters
+     * @param rules the rules that {@link Fault#concerns concern} the receiving node; a link rule is sent to the nodes
+     *     at both ends
+     * @param forMs the time after which the fault heals automatically, or 0 for never
+     * @param seed the seed of the fault's random number generator
      */
     record InjectFault(String id, String description, List<Fault> rules, long forMs, long seed) implements OfFaults {
         public InjectFault {
@@ -419,20 +460,23 @@ public sealed interface Request {
         }
     }
 
-    /** Ends a fault, or all if {@code id} is empty; one that is not there is healed already. */
+    /**
+     * Removes the injected fault with the given id, or all faults if {@code id} is empty. An unknown id is treated as
+     * already healed.
+     */
     record HealFaults(String id) implements OfFaults {}
 
-    /** Asks for the faults in force. */
+    /** Requests the injected faults that are active on a node. */
     record ListFaults() implements OfFaults {}
 
     /**
-     * Sends a note over the node's ordinary link to another one, which can be asked with {@link GetProbes} whether it
-     * arrived. {@link Response.Ok} says nothing about that.
+     * Makes a node send a connectivity probe to another node over their regular link. {@link Response.Ok} does not mean
+     * that the probe arrived; send {@link GetProbes} to the target node to find out.
      *
-     * @param number chosen by who asks, not negative
+     * @param number a non-negative probe id chosen by the client
      */
     record SendProbe(int toNodeId, long number) implements OfFaults {}
 
-    /** Asks for the probes that came lately. */
+    /** Requests the connectivity probes that a node has received recently. */
     record GetProbes() implements OfFaults {}
 }

@@ -1,6 +1,9 @@
 package kvctl.protocol;
 
-/** Requests in bytes: a kind, which of those on keys is {@link Op#wireCode}, then the record's fields in their order. */
+/**
+ * Encodes and decodes requests as a type byte followed by the record's components in declaration order. For operations
+ * on keys, the type byte is {@link Op#wireCode}.
+ */
 final class RequestCodec {
     private static final int GET_MAP = 7;
     private static final int GET_STATUS = 8;

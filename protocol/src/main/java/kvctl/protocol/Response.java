@@ -2,35 +2,41 @@ package kvctl.protocol;
 
 import java.util.List;
 
-/** What a node answers. {@code index} is the log index the answer stands on, {@code groupId} the group that gave it. */
+/**
+ * A node's response to a request. Where present, {@code groupId} is the group that produced the response, and
+ * {@code index} is the position in that group's Raft log that the response reflects.
+ */
 public sealed interface Response {
-    /** Group that gave it; -1: it stands on none that it names. */
+    /** Returns the id of the group that produced this response, or -1 if the response does not identify a group. */
     default int groupId() {
         return -1;
     }
 
-    /** Index in that group's log; 0: none. */
+    /** Returns the Raft log index that this response reflects, or 0 if there is none. */
     default long index() {
         return 0;
     }
 
-    /** Version of the shard, by which later answers can be told from earlier ones; 0: that of the key does so, or none. */
+    /**
+     * Returns the shard version, which lets clients order responses from the same shard. Returns 0 if the key's version
+     * serves that purpose or the response has no version.
+     */
     default long shardVersion() {
         return 0;
     }
 
-    /** The same for a client that is too old to be told when keys end. */
+    /** Returns this response with all TTLs removed, for older clients that cannot decode them. */
     default Response withoutTtls() {
         return this;
     }
 
     /**
-     * The value of a key.
+     * The response to a read of an existing key.
      *
-     * @param ttlMs until the key ends; 0: it has no end
+     * @param ttlMs the remaining time until the key expires, or 0 if it has no TTL
      */
     record Value(byte[] value, long version, int groupId, long index, long ttlMs) implements Response {
-        /** The value of a key without an end. */
+        /** Creates the response for a key that has no TTL. */
         public Value(byte[] value, long version, int groupId, long index) {
             this(value, version, groupId, index, 0);
         }
@@ -42,58 +48,62 @@ public sealed interface Response {
     }
 
     /**
-     * The conditions of a transaction held, and its writes took effect.
+     * The response to a transaction whose conditions held and whose writes took effect.
      *
-     * @param version of the shard now, which every key that it wrote has; for a {@linkplain Txn#isTtlUpdate TTL update}
-     *     of an existing key, the key's version, also if nothing changed
-     * @param sum that its last increment made; 0 if it has none
+     * @param version the shard's new version, which is also the version of every key that the transaction wrote; for a
+     *     {@linkplain Txn#isTtlUpdate TTL update} of an existing key, the key's version, even if nothing changed
+     * @param sum the result of the transaction's last increment, or 0 if it has none
      */
     record Committed(long version, long sum, int groupId, long index) implements Response {}
 
     /**
-     * A condition of a transaction did not hold, so nothing was written.
+     * The response to a transaction that wrote nothing because one of its conditions did not hold.
      *
-     * @param condition the place of the first such one among them, from 0
-     * @param version of its key; 0: there is no such key
+     * @param condition the zero-based index of the first condition that failed
+     * @param version the current version of that condition's key, or 0 if the key does not exist
      */
     record Unmet(int condition, long version, long shardVersion, int groupId, long index) implements Response {}
 
     /**
-     * The answer to a {@link Request.Watch}.
+     * The response to a {@link Request.Watch}.
      *
-     * @param events in the order of their versions; those of one version are never split
-     * @param shardVersion up to which these are all that were asked for; the next request goes on after it
+     * @param events the events in version order; events with the same version are never split across responses
+     * @param shardVersion the shard version up to which the list is complete; the next request continues after it
      */
     record Events(List<KeyEvent> events, long shardVersion, int groupId, long index) implements Response {}
 
     /**
-     * There is no such key.
+     * The response to a read of a key that does not exist.
      *
-     * @param shardVersion of the shard, by which later answers can be told from earlier ones; as in {@link Unchanged} and
-     *     {@link Page}
+     * @param shardVersion the shard version, which lets clients order responses from the same shard, as in
+     *     {@link Unchanged} and {@link Page}
      */
     record NotFound(long shardVersion, int groupId, long index) implements Response {}
 
     /**
-     * A write took effect.
+     * The response to a write that took effect.
      *
-     * @param version of the key now (of a delete: the version the delete took)
-     * @param valueBytes size of the key's value now; 0 after a delete
+     * @param version the key's new version; for a delete, the version that was assigned to the delete
+     * @param valueBytes the size of the key's value after the write; 0 after a delete
      */
     record Written(long version, int valueBytes, int groupId, long index) implements Response {}
 
     /**
-     * A cas or delete did not take effect: the key has {@code version}; 0 means there is no such key.
+     * The response to a compare-and-set or delete that did not take effect. {@code version} is the key's current
+     * version, or 0 if the key does not exist.
      */
     record Unchanged(long version, long shardVersion, int groupId, long index) implements Response {}
 
     /**
-     * The answer to a read that promises less than to be linearizable, and says so.
+     * Wraps the response to a read that was served with a weaker guarantee than linearizability, and describes how
+     * fresh it is.
      *
-     * @param answer {@link Value}, {@link NotFound}, {@link Page} or {@link Counted}
-     * @param term of the last entry that the answering replica has applied, whose index the answer tells
-     * @param heardMs since that replica heard the leader, or as the leader a majority; -1: not since it was started
-     * @param shardVersion version of the shard in that replica; see {@link Freshness#minVersion}
+     * @param answer the wrapped {@link Value}, {@link NotFound}, {@link Page} or {@link Counted}
+     * @param term the term of the last entry that the responding replica has applied; the wrapped response contains its
+     *     index
+     * @param heardMs the time since the replica last heard from the leader or, if it is the leader, from a majority; -1
+     *     if it has not since it started
+     * @param shardVersion the shard's version on that replica; see {@link Freshness#minVersion}
      */
     record Relaxed(Freshness.Level level, Response answer, long term, long heardMs, long shardVersion)
             implements Response {
@@ -103,10 +113,13 @@ public sealed interface Response {
         }
     }
 
-    /** A write is on the leader's own disk and on its way to the others; it may still be lost ({@link Ack#LEADER}). */
+    /**
+     * The response to a write that is on the leader's disk but is still being replicated, so it may yet be lost (see
+     * {@link Ack#LEADER}).
+     */
     record Accepted(long term, int groupId, long index) implements Response {}
 
-    /** Rows in key order; {@code more}: the limit cut the page. */
+    /** One page of scan results in key order. {@code more} is true if a limit truncated the page. */
     record Page(List<Row> rows, boolean more, long shardVersion, int groupId, long index) implements Response {
         @Override
         public Page withoutTtls() {
@@ -118,24 +131,27 @@ public sealed interface Response {
     }
 
     /**
-     * How many rows a {@linkplain Request.Scan#COUNT scan that counts} has found.
+     * The response to a {@linkplain Request.Scan#COUNT counting scan}, with the number of rows found.
      *
-     * @param next key where the count goes on, with another request; empty: that was all
+     * @param next the key at which another request must continue counting, or empty if the count is complete
      */
     record Counted(long rows, byte[] next, long shardVersion, int groupId, long index) implements Response {}
 
     /**
-     * A key with its value.
+     * A key with its value and version.
      *
-     * @param ttlMs until the key ends; 0: it has no end
+     * @param ttlMs the remaining time until the key expires, or 0 if it has no TTL
      */
     record Row(byte[] key, byte[] value, long version, long ttlMs) {
-        /** The row of a key without an end. */
+        /** Creates the row of a key that has no TTL. */
         public Row(byte[] key, byte[] value, long version) {
             this(key, value, version, 0);
         }
 
-        /** Whether the key of any row has an end; rows without one keep the form that older releases read. */
+        /**
+         * Returns whether any of the rows has a TTL. If none does, the rows are encoded in the format that older
+         * releases can read.
+         */
         public static boolean anyEnds(List<Row> rows) {
             for (Row row : rows) {
                 if (row.ttlMs != 0) {
@@ -147,101 +163,129 @@ public sealed interface Response {
     }
 
     /**
-     * A page of a {@link Request.ReadView}. With the last one the node forgets the moment.
+     * One page of a shard snapshot, in response to {@link Request.ReadView}. The node releases the snapshot after the
+     * last page.
      *
-     * @param viewId to ask for the next page with
+     * @param viewId the snapshot id to use when requesting the next page
      */
     record ViewPage(long viewId, Page page) implements Response {}
 
+    /** The shard map, in response to {@link Request.GetMap}. */
     record MapReply(ShardMap map) implements Response {}
 
+    /** The node's status, in response to {@link Request.GetStatus}. */
     record StatusReply(NodeStatus status) implements Response {}
 
+    /** The node's diagnostics snapshot, in response to {@link Request.GetSight}. */
     record SightReply(NodeSight sight) implements Response {}
 
+    /** Summaries of the latest log entries, in response to {@link Request.GetEntryTexts}. */
     record EntryTextsReply(List<EntryText> entries) implements Response {}
 
+    /** A request trace, in response to {@link Request.GetWay}. */
     record WayReply(Way way) implements Response {}
 
-    /** The build that a node runs: its {@link Build#name}. */
+    /** The build that a node is running, in the format of {@link Build#name}. */
     record VersionReply(String version) implements Response {}
 
     /**
-     * Answer to a change, or to the plan of one.
+     * The response to a configuration change, or to a dry run of one.
      *
-     * @param why no fewer moves would do, in one line; empty if nothing moves
+     * @param why a one-line explanation of why fewer migrations would not suffice; empty if no shard is migrated
      */
     record Reconfigured(Configuration before, Configuration after, String why) implements Response {}
 
-    /** @param movesLeft shards and replicas of groups that are still on their way; 0: it is complete, or an older one */
+    /**
+     * A configuration, in response to {@link Request.GetConfiguration}.
+     *
+     * @param movesLeft the number of shard migrations and group membership changes still in progress; 0 if the
+     *     configuration is fully applied or is not the latest one
+     */
     record ConfigurationReply(Configuration configuration, int movesLeft) implements Response {}
 
+    /** The node's host health report, in response to {@link Request.GetVitals}. */
     record VitalsReply(Vitals vitals) implements Response {}
 
+    /** The status of the node's shards, in response to {@link Request.GetShards}. */
     record ShardsReply(List<ShardStatus> shards) implements Response {}
 
-    /** Faults in force in the node, in the order in which they were made. */
+    /** The injected faults that are active on the node, in the order of their injection. */
     record FaultsReply(List<FaultStatus> faults) implements Response {}
 
-    /** Probes that came, the oldest first. */
+    /** The connectivity probes that the node has received, oldest first. */
     record ProbesReply(List<Probe> probes) implements Response {}
 
-    /** @param ageMs since it came */
+    /**
+     * A connectivity probe that was received from another node.
+     *
+     * @param ageMs the time since the probe arrived
+     */
     record Probe(int fromNodeId, long number, long ageMs) {}
 
-    /** Done, with nothing to tell. */
+    /** A successful response that carries no data. */
     record Ok() implements Response {}
 
     /**
-     * The request was not answered.
+     * An error response to a request that the node rejected or could not complete.
      *
-     * @param code what kind of refusal
-     * @param message one line for a human
-     * @param leaderId node that leads the group as far as is known; 0 if unknown. Of SESSION_EXPIRED: see {@link #expired}
+     * @param code the type of error
+     * @param message a single human-readable line
+     * @param leaderId the id of the group's leader, or 0 if unknown. SESSION_EXPIRED uses this field differently; see
+     *     {@link #expired}
      */
     record Refused(Code code, String message, int leaderId) implements Response {
         private static final long MINUTE_MS = 60_000;
 
         /**
-         * Tells in the leader's place, which older clients do not look at here, in which minute the next session may begin. It
-         * may be one of the future: sessions are named by the clocks of clients, and one of those may have been far ahead.
+         * Creates a SESSION_EXPIRED error that includes the earliest minute at which the client's next session may
+         * start. The minute is carried in the {@code leaderId} field, which older clients ignore for this error. It may
+         * be in the future, because session ids are based on client clocks, and another client's clock may have been
+         * far ahead.
          *
-         * @param forgottenMs the shard has forgotten sessions that were opened until then
+         * @param forgottenMs the shard has evicted the sessions that were opened up to this time
          */
         public static Refused expired(String message, long forgottenMs) {
             int minute = (int) Math.min(Integer.MAX_VALUE, forgottenMs / MINUTE_MS + 1);
             return new Refused(Code.SESSION_EXPIRED, message, minute);
         }
 
-        /** Of SESSION_EXPIRED: sessions from then on are not forgotten; 0: an older node does not tell. */
+        /**
+         * Returns the earliest session start time that the shard has not evicted, or 0 if an older node did not report
+         * it. Valid only for SESSION_EXPIRED.
+         */
         public long rememberedFromMs() {
             return leaderId * MINUTE_MS;
         }
     }
 
-    /** Kinds of refusal. Only a definite one proves that a write was not and will not be applied (HAZARDS E10). */
+    /**
+     * The error codes of rejected requests. Only a definite error proves that a write was not applied and never will be
+     * (HAZARDS E10).
+     */
     enum Code {
-        /** Another node leads the shard's group; {@code leaderId} says which. */
+        /** Another node leads the shard's group; {@code leaderId} identifies it. */
         NOT_LEADER(1, true),
-        /** The node's group does not serve the shard, or not any more, or not yet: ask for the map again. */
+        /** The node's group does not currently serve the shard. The client should refresh its shard map. */
         WRONG_GROUP(2, true),
-        /** Too many requests are waiting: try again later. */
+        /** Too many requests are queued. The client should retry later. */
         BUSY(3, true),
-        /** Key, value or another field is over its limit or makes no sense. */
+        /** The key, the value or another field is invalid or exceeds its limit. */
         BAD_REQUEST(4, true),
-        /** The time the client gave was over before the request was proposed. */
+        /** The client's timeout elapsed before the request was proposed. */
         EXPIRED(5, true),
-        /** The session was pushed out of the table: whether an earlier try was applied is unknown. */
+        /** The session was evicted from the session table, so it is unknown whether an earlier attempt was applied. */
         SESSION_EXPIRED(6, false),
-        /** Leadership was lost while the write was under way: it may be applied or not. */
+        /** The node lost leadership while the write was in flight, so the write may or may not be applied. */
         LOST_LEADERSHIP(7, false),
-        /** The node stops: the write may be applied or not. */
+        /** The node is shutting down, so the write may or may not be applied. */
         STOPPING(8, false),
-        /** The configuration is not the expected one, or another change is under way: nothing was done. */
+        /** The current configuration is not the expected one, or another change is in progress. Nothing was changed. */
         CONFLICT(9, true),
-        /** Not for who asks: the token of his hello does not open it. Nothing was done. */
+        /** The token in the client's hello does not authorize this request. Nothing was changed. */
         FORBIDDEN(10, true),
-        /** This replica can't answer as freshly as was asked; another one may. */
+        /**
+         * This replica's data is too stale for the requested freshness. Another replica may be able to serve the read.
+         */
         TOO_OLD(11, true);
 
         private final int code;

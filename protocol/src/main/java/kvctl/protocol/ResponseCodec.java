@@ -3,7 +3,10 @@ package kvctl.protocol;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Responses in bytes: a kind, then the record's fields in their order; lists as count and items. */
+/**
+ * Encodes and decodes responses as a type byte followed by the record's components in declaration order. Lists are
+ * written as a count followed by the items.
+ */
 final class ResponseCodec {
     private static final int VALUE = 1;
     private static final int NOT_FOUND = 2;
@@ -17,7 +20,10 @@ final class ResponseCodec {
     private static final int RECONFIGURED = 10;
     private static final int CONFIGURATION = 11;
     private static final int SHARDS = 12;
-    /** A thousandth of that is in a page; small rows take much more memory than bytes. */
+    /**
+     * Limits the number of rows decoded from one message, because small rows take far more heap than wire bytes. A
+     * regular page holds only a small fraction of this number.
+     */
     private static final int ROWS_MAX = 1 << 18;
 
     private static final int FAULTS = 13;
