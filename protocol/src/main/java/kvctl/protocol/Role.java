@@ -2,26 +2,34 @@ package kvctl.protocol;
 
 import java.util.Locale;
 
-/** What a node is to a group, by its own word. */
+/** The role of a replica in its Raft group, as reported by the replica's node. */
 public enum Role {
     LEADER(true),
     FOLLOWER(true),
     CANDIDATE(true),
-    /** It asks whether an election would help, and has not begun one. */
+    /**
+     * The replica is in the pre-vote phase: it is checking whether it could win an election, and has not started one
+     * yet.
+     */
     PRE_CANDIDATE(true),
-    /** It is to become a member, and copies what the group has. */
+    /** The replica is a non-voting learner that is catching up with the group before it becomes a voter. */
     LEARNER(false),
-    /** It copies from the others what it has lost. */
+    /** The replica is recovering: it has lost data and is copying it from the other replicas. */
     FORGETFUL(false),
-    /** It has committed other entries than the leader, which it does not follow. */
+    /** The replica has committed different entries than the leader, and therefore does not follow it. */
     DIVERGED(false),
-    /** Its data directory was deleted, and the others have not let it in with another one. */
+    /** The node's data directory was deleted, and the other nodes have not readmitted it with a new one. */
     WIPED(false),
-    /** Its data directory is empty, and the cluster begins when all nodes have been there. */
+    /**
+     * The node's data directory is empty, and it is waiting for the cluster to bootstrap, which happens once all nodes
+     * have been up.
+     */
     NEW(false),
-    /** It runs somebody's own program, which says nothing of roles and may have none. */
+    /**
+     * The role is unknown, because the node runs an external program that does not report roles and may not have any.
+     */
     UNTOLD(true),
-    /** A later release has more of them. */
+    /** A role that this release does not recognize, reported by a node of a later release. */
     OTHER(true);
 
     private final boolean votes;
@@ -41,12 +49,12 @@ public enum Role {
         return OTHER;
     }
 
-    /** As it is written in answers of nodes. */
+    /** Returns the name of this role as it appears in node responses, such as {@code pre-candidate}. */
     public String word() {
         return word;
     }
 
-    /** It counts for the group's majority. */
+    /** Returns whether a replica in this role counts toward the group's majority. */
     public boolean votes() {
         return votes;
     }

@@ -5,18 +5,20 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Who owns which shard now, which shards are on their way, and where the groups' replicas are. The controller's state as
- * nodes and clients need it.
+ * The cluster's routing table: which group currently owns each shard, which shards are being migrated, and which nodes
+ * host each group's replicas. It is the part of the controller's state that nodes and clients need.
  *
- * @param revision counts every change of the map, each finished move too; whoever has two maps uses the higher one
- * @param number of the newest configuration; while a shard moves, its map entry is still of an older one
- * @param clusterId of the cluster
- * @param shardGroups group that owns each shard, {@link #NO_GROUP} for none; its length is the number of shards, 1 to
- *     4096
- * @param movingTo group that is taking each shard over, {@link #NO_GROUP} for none
- * @param groups all groups, the controller among them
- * @param nodes all nodes
- * @param steering how moves are to be carried out
+ * @param revision a counter that is incremented by every change to the map, including each completed migration; of two
+ *     maps, the one with the higher revision is used
+ * @param number the number of the latest configuration; the entry of a shard that is being migrated still reflects an
+ *     older configuration
+ * @param clusterId the id of the cluster
+ * @param shardGroups the id of the group that owns each shard, or {@link #NO_GROUP}; the array's length is the number
+ *     of shards, 1 to 4096
+ * @param movingTo the id of the group that each shard is being migrated to, or {@link #NO_GROUP}
+ * @param groups all groups, including the controller
+ * @param nodes all nodes of the cluster
+ * @param steering the pause and throttle settings for shard migrations
  */
 public record ShardMap(
         long revision,
@@ -27,43 +29,52 @@ public record ShardMap(
         List<Group> groups,
         List<Node> nodes,
         Steering steering) {
-    /** Id of the group that holds the configurations; it owns no shard. */
+    /** The id of the controller group, which stores the configurations and owns no shards. */
     public static final int CONTROLLER = 0;
 
-    /** Nobody; the controller can't own a shard, so its id serves. */
+    /**
+     * The group id that means "no group". It reuses the controller's id, because the controller can never own a shard.
+     */
     public static final int NO_GROUP = 0;
 
-    /** {@code leaderId} is a hint, 0 if unknown. */
+    /** A replica group and its member nodes. {@code leaderId} is only a hint, and is 0 if the leader is unknown. */
     public record Group(int groupId, String name, List<Integer> nodeIds, int leaderId) {
-        /** How many of its nodes have to be together so that it can decide anything. */
+        /**
+         * Returns the quorum size: the number of members that must be able to communicate for the group to make
+         * progress.
+         */
         public int majority() {
             return nodeIds.size() / 2 + 1;
         }
     }
 
+    /** A node of the cluster and its network address. */
     public record Node(int nodeId, String name, String host, int port) {}
 
     /**
-     * How moves are carried out.
+     * The pause and throttle settings for shard migrations.
      *
-     * @param paused nothing more is copied until that is over
-     * @param bytesPerS most bytes per second that one group takes in; 0: as fast as it goes
+     * @param paused whether migrations are paused, in which case no data is copied until they are resumed
+     * @param bytesPerS the maximum number of bytes per second that one group receives, or 0 for no limit
      */
     public record Steering(boolean paused, long bytesPerS) {
         public static final Steering FREE = new Steering(false, 0);
     }
 
-    /** The nodes run somebody's own program: they are one group, and there is neither a controller nor a configuration. */
+    /**
+     * Returns whether the nodes run a user's external program. Such a cluster has a single group, no controller and no
+     * configuration.
+     */
     public boolean isOfPrograms() {
         return number == 0 && groups.size() == 1 && group(CONTROLLER) == null;
     }
 
-    /** The groups that own or may own shards: all but the controller. */
+    /** Returns the groups that can own shards, which are all groups except the controller. */
     public List<Group> dataGroups() {
         return groups.stream().filter(group -> group.groupId() != CONTROLLER).toList();
     }
 
-    /** The node's name, or its number if the map does not have it. */
+    /** Returns the name of the given node, or a label with its id if the node is not in this map. */
     public String nodeName(int nodeId) {
         for (Node node : nodes) {
             if (node.nodeId() == nodeId) {
@@ -73,7 +84,11 @@ public record ShardMap(
         return "node " + nodeId;
     }
 
-    /** The id of the node with that name. @throws IllegalArgumentException if there is none */
+    /**
+     * Returns the id of the node with the given name.
+     *
+     * @throws IllegalArgumentException if there is no such node
+     */
     public int nodeId(String name) {
         for (Node node : nodes) {
             if (node.name().equals(name)) {
@@ -83,7 +98,7 @@ public record ShardMap(
         throw new IllegalArgumentException("There is no node " + name + ".");
     }
 
-    /** Null: there is no such group. */
+    /** Returns the group with the given id, or null if there is none. */
     public Group group(int groupId) {
         for (Group group : groups) {
             if (group.groupId() == groupId) {
@@ -93,17 +108,19 @@ public record ShardMap(
         return null;
     }
 
-    /** The group that owns the shard. Null: none does, or it is gone from the map. */
+    /**
+     * Returns the group that owns the shard, or null if the shard is unassigned or its group is no longer in this map.
+     */
     public Group owner(int shardId) {
         return shardGroups[shardId] == NO_GROUP ? null : group(shardGroups[shardId]);
     }
 
-    /** The group that is taking the shard over. Null: none, the shard stays. */
+    /** Returns the target group of the shard's migration, or null if the shard is not being migrated. */
     public Group taker(int shardId) {
         return movingTo[shardId] == NO_GROUP ? null : group(movingTo[shardId]);
     }
 
-    /** Null: there is no such group. */
+    /** Returns the group with the given name, or null if there is none. */
     public Group group(String name) {
         for (Group group : groups) {
             if (group.name().equals(name)) {
@@ -113,7 +130,7 @@ public record ShardMap(
         return null;
     }
 
-    /** Shards that are on their way. */
+    /** Returns the number of shards that are being migrated. */
     public int moves() {
         int moves = 0;
         for (int to : movingTo) {
@@ -122,12 +139,15 @@ public record ShardMap(
         return moves;
     }
 
-    /** The same with the nodes at these addresses. */
+    /** Returns a copy of this map with the given nodes and their addresses. */
     public ShardMap withNodes(List<Node> others) {
         return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groups, others, steering);
     }
 
-    /** The same with these hints; groups without one get 0. */
+    /**
+     * Returns a copy of this map with the given leader hints, keyed by group id. Groups without a hint get the leader
+     * id 0.
+     */
     public ShardMap withLeaders(Map<Integer, Integer> leaders) {
         List<Group> named = new ArrayList<>();
         for (Group group : groups) {

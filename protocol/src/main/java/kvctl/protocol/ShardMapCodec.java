@@ -3,7 +3,9 @@ package kvctl.protocol;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Shard maps in bytes, as nodes tell them to each other and to clients, and as nodes keep them. */
+/**
+ * Encodes and decodes shard maps. Nodes use the same binary format to send a map to peers and clients, and to store it.
+ */
 public final class ShardMapCodec {
     private ShardMapCodec() {}
 
@@ -34,7 +36,11 @@ public final class ShardMapCodec {
         out.varint(map.steering().bytesPerS());
     }
 
-    /** @throws ProtocolException if the bytes are no map */
+    /**
+     * Decodes a shard map.
+     *
+     * @throws ProtocolException if the bytes are not a valid shard map
+     */
     public static ShardMap read(BytesReader in) throws ProtocolException {
         long revision = in.varint();
         long number = in.varint();

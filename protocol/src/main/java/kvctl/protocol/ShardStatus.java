@@ -1,18 +1,19 @@
 package kvctl.protocol;
 
 /**
- * What one replica says of one shard of its group.
+ * The status of one shard, as reported by a replica of the group that holds it.
  *
- * @param state serving, copying (serves while it is copied to another group), frozen (serves no more, the rest is on its
- *     way) or receiving
- * @param number of the configuration that brought the shard into this state
- * @param peerGroupId the other group of the move, {@link ShardMap#NO_GROUP} for none
- * @param bytes of all keys and values
- * @param reads served by this replica since its node started
- * @param writes applied by this replica since its node started
- * @param copiedBytes of the move, as far as the receiving group's leader knows
- * @param totalBytes of the move, about; 0 if nothing moves
- * @param waitsFor what the move waits for, in a few words; empty if it goes on or nothing moves
+ * @param state one of {@code serving}, {@code copying} (still serving while it is copied to another group),
+ *     {@code frozen} (no longer serving while the remaining data is transferred) or {@code receiving}
+ * @param number the number of the configuration that put the shard into this state
+ * @param peerGroupId the other group involved in the shard's migration, or {@link ShardMap#NO_GROUP} if there is none
+ * @param bytes the total size of the shard's keys and values
+ * @param reads the number of reads that this replica has served since its node started
+ * @param writes the number of writes that this replica has applied since its node started
+ * @param copiedBytes the number of bytes migrated so far, as known to the target group's leader
+ * @param totalBytes the approximate total size of the migration, or 0 if the shard is not being migrated
+ * @param waitsFor a short description of what is blocking the migration; empty if it is making progress or there is no
+ *     migration
  */
 public record ShardStatus(
         int shardId,

@@ -1,11 +1,12 @@
 package kvctl.protocol;
 
 /**
- * Which shard a key belongs to. Keys are hashed to the {@value #SLOTS} slots of Redis Cluster (CRC16 of the hashed part),
- * and each shard is a stretch of slots; so clients of Redis Cluster find the node of a key by themselves.
+ * Maps keys to shards. Keys are hashed to the {@value #SLOT_COUNT} hash slots of Redis Cluster (CRC16 of the key or its
+ * hash tag), and each shard covers a contiguous range of slots, so Redis Cluster clients can route keys to the right
+ * node by themselves.
  */
 public final class Shards {
-    /** Number of slots. */
+    /** The number of hash slots, which is the same as in Redis Cluster. */
     public static final int SLOTS = 16_384;
 
     private static final int POLYNOMIAL = 0x1021;
@@ -13,7 +14,7 @@ public final class Shards {
 
     private Shards() {}
 
-    /** CRC-16/XMODEM, a byte at a time. */
+    /** Builds the lookup table for computing CRC-16/XMODEM one byte at a time. */
     private static char[] table() {
         char[] table = new char[256];
         for (int i = 0; i < table.length; i++) {
@@ -27,18 +28,19 @@ public final class Shards {
     }
 
     /**
-     * Shard of a key.
+     * Returns the shard that a key belongs to.
      *
-     * <p>The hashed part is the whole key, or what stands between the first <code>{</code> and the next <code>}</code>
-     * if that is not empty; so <code>{user1}:name</code> and <code>{user1}:age</code> share a shard.
+     * <p>The whole key is hashed unless it has a hash tag, which is the non-empty text between the first <code>{</code>
+     * and the next <code>}</code>. In that case only the tag is hashed, so <code>{user1}:name</code> and
+     * <code>{user1}:age</code> are in the same shard.
      *
-     * @param shards number of shards, at least 1
+     * @param shardCount the number of shards, at least 1
      */
     public static int of(byte[] key, int shards) {
         return ofSlot(slot(key), shards);
     }
 
-    /** Slot of a key, as {@code CLUSTER KEYSLOT} tells it. */
+    /** Returns the hash slot of a key, which is the same value that {@code CLUSTER KEYSLOT} returns. */
     public static int slot(byte[] key) {
         int from = 0;
         int to = key.length;
@@ -57,12 +59,15 @@ public final class Shards {
         return crc % SLOTS;
     }
 
-    /** Shard that the slot belongs to; neighbours share one. */
+    /** Returns the shard that a hash slot belongs to. Each shard covers a contiguous range of slots. */
     public static int ofSlot(int slot, int shards) {
         return slot * shards / SLOTS;
     }
 
-    /** The one shard that can hold keys with this prefix, because the prefix holds a whole tag; -1: all of them can. */
+    /**
+     * Returns the only shard that can contain keys with this prefix, which is known if the prefix contains a complete
+     * hash tag or there is just one shard. Returns -1 if the keys can be in any shard.
+     */
     public static int ofPrefix(byte[] prefix, int shards) {
         if (shards == 1) {
             return 0;

@@ -2,7 +2,10 @@ package kvctl.protocol;
 
 import java.util.Locale;
 
-/** Amounts of bytes as people read them, everywhere: {@code 512 B}, {@code 9.2 MiB}, {@code 31 GiB}. */
+/**
+ * Formats byte counts in the human-readable style that all parts of kvctl use: {@code 512 B}, {@code 9.2 MiB},
+ * {@code 31 GiB}.
+ */
 public final class SizeText {
     private SizeText() {}
 
@@ -10,7 +13,7 @@ public final class SizeText {
         return print(bytes, false);
     }
 
-    /** Rounded up: what is just above a limit must not look like the limit. */
+    /** Formats a byte count, rounding up so that a size just above a limit does not look equal to the limit. */
     static String above(long bytes) {
         return print(bytes, true);
     }

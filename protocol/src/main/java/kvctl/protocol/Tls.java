@@ -32,15 +32,15 @@ import javax.net.ssl.TrustManagerFactory;
 import javax.security.auth.x500.X500Principal;
 
 /**
- * TLS 1.3 and 1.2 with the certificates of one folder, which are PEM files: {@code ca.pem} signs all that are trusted, {@code
- * NAME.pem} and {@code NAME-key.pem} (PKCS #8, not encrypted) are those of a node, {@code client.pem} those of a client.
- * Immutable, safe for use by many threads.
+ * The TLS 1.3 and 1.2 configuration of a node or client, loaded from a directory of PEM files. {@code ca.pem} contains
+ * the trusted certificate authorities (CAs), {@code NAME.pem} and {@code NAME-key.pem} (unencrypted PKCS #8) contain a
+ * node's certificate and key, and {@code client.pem} contains a client's certificate. Immutable and thread-safe.
  */
 public final class Tls {
-    /** What a client without a file of its own shows nothing of. */
+    /** The base name of a client's certificate and key files. A client without these files presents no certificate. */
     public static final String CLIENT = "client";
 
-    /** The {@linkplain #problem problem} of a node whose certificate has ended. */
+    /** The text that {@link #problem} returns if the remote node's certificate has expired. */
     public static final String EXPIRED = "has a certificate that has expired";
 
     private static final String[] VERSIONS = {"TLSv1.3", "TLSv1.2"};
@@ -53,17 +53,18 @@ public final class Tls {
     private final Ends ends;
 
     /**
-     * The last moments at which a certificate and the authority that signed it are valid, in ms since 1970.
+     * The expiry times of a certificate and of the CA that signed it, in epoch milliseconds.
      *
-     * @param authorityMs of the authority that lives longest, if none in {@code ca.pem} has signed the certificate
+     * @param authorityMs the expiry time of the issuing CA or, if no CA in {@code ca.pem} issued the certificate, of
+     *     the CA that expires last
      */
     public record Ends(long certificateMs, long authorityMs) {
-        /** With fewer days left, logs and {@code status} warn. */
+        /** The logs and the {@code status} command warn when a certificate expires in fewer than this many days. */
         public static final int SOON_DAYS = 30;
 
         private static final long DAY_MS = 86_400_000;
 
-        /** The earlier of the two. */
+        /** Returns the earlier of the certificate's and the CA's expiry times. */
         public long firstMs() {
             return Math.min(certificateMs, authorityMs);
         }
@@ -72,7 +73,7 @@ public final class Tls {
             return firstMs() - nowMs < SOON_DAYS * DAY_MS;
         }
 
-        /** The day of a moment in UTC, such as {@code 2027-12-26}. */
+        /** Formats a time in epoch milliseconds as a UTC date, such as {@code 2027-12-26}. */
         public static String day(long ms) {
             return LocalDate.ofEpochDay(Math.floorDiv(ms, DAY_MS)).toString();
         }
@@ -83,12 +84,15 @@ public final class Tls {
         this.ends = ends;
     }
 
-    /** The ends of the files as they were when they were read; null for a client without a certificate. */
+    /**
+     * Returns the expiry times of the certificates that this instance loaded, or null for a client without a
+     * certificate.
+     */
     public Ends ends() {
         return ends;
     }
 
-    /** The ends of {@code NAME.pem} and its authority as the files are now; no key is needed. */
+    /** Reads the expiry times of {@code NAME.pem} and its CA from the current files. The private key is not needed. */
     public static Ends ends(Path folder, String name) throws IOException {
         try {
             return ends(certificates(folder.resolve(name + ".pem")), certificates(folder.resolve("ca.pem")));
@@ -117,16 +121,21 @@ public final class Tls {
     }
 
     /**
-     * Of a node.
+     * Loads the TLS configuration of the named node.
      *
-     * @throws java.nio.file.NoSuchFileException if one of its three files is missing
-     * @throws IOException if one of them is no certificate or key
+     * @throws java.nio.file.NoSuchFileException if the CA file, the node's certificate or its key is missing
+     * @throws IOException if one of these files does not contain a valid certificate or key
      */
     public static Tls ofNode(Path folder, String name) throws IOException {
         return read(folder, name);
     }
 
-    /** @throws IOException if the node's certificate is for servers only: nodes show theirs as clients of each other, too */
+    /**
+     * Checks that the extended key usage of a node's certificate allows client authentication, because nodes also
+     * present their certificates when they connect to each other.
+     *
+     * @throws IOException if the certificate is valid only for servers
+     */
     public static void checkUses(Path folder, String name) throws IOException {
         Path file = folder.resolve(name + ".pem");
         try {
@@ -141,9 +150,9 @@ public final class Tls {
     }
 
     /**
-     * Of a client, which needs {@code ca.pem} only.
+     * Loads the TLS configuration of a client. Only {@code ca.pem} is required.
      *
-     * @throws IOException as above, or if its own certificate has expired
+     * @throws IOException if a required file is missing or invalid, or if the client's certificate has expired
      */
     public static Tls ofClient(Path folder) throws IOException {
         Path own = folder.resolve(CLIENT + ".pem");
@@ -151,7 +160,8 @@ public final class Tls {
             return read(folder, null);
         }
         try {
-            certificates(own).get(0).checkValidity(); // Nodes would refuse it without saying why.
+            // Nodes would reject an expired certificate without giving a reason.
+            certificates(own).get(0).checkValidity();
             return read(folder, CLIENT);
         } catch (CertificateExpiredException e) {
             throw new IOException(own + " has expired", e);
@@ -205,10 +215,10 @@ public final class Tls {
         }
     }
 
-    /** The first key in the content of a file. */
+    /** Parses the first private key in the content of a PEM file. */
     static PrivateKey key(String content, Path file, String algorithm) throws IOException {
         String text = content.replaceFirst(
-                        "(?s)^.*?(?=-----BEGIN [A-Z ]*PRIVATE KEY)", "") // openssl pkcs12 writes attributes before it.
+                        "(?s)^.*?(?=-----BEGIN [A-Z ]*PRIVATE KEY)", "") // "openssl pkcs12" writes attributes before the key.
                 .replaceFirst("(?s)-----END .*", "")
                 .replaceAll("-----[A-Z ]+-----|\\s", "");
         try {
@@ -219,7 +229,10 @@ public final class Tls {
         }
     }
 
-    /** For one accepted connection: takes who has no certificate, and nobody who shows a wrong one. */
+    /**
+     * Creates a server-side engine for one accepted connection. A client certificate is optional, but an invalid one is
+     * rejected.
+     */
     public SSLEngine accepting() {
         SSLEngine engine = context.createSSLEngine();
         engine.setUseClientMode(false);
@@ -228,7 +241,10 @@ public final class Tls {
         return engine;
     }
 
-    /** For one connection to that host, which the certificate there has to name. */
+    /**
+     * Creates a client-side engine for one connection to the given host. The server's certificate must match the host
+     * name.
+     */
     public SSLEngine dialling(String host, int port) {
         SSLEngine engine = context.createSSLEngine(host, port);
         engine.setUseClientMode(true);
@@ -236,7 +252,10 @@ public final class Tls {
         return engine;
     }
 
-    /** As {@link #dialling}, for who waits: closes the given socket with it. */
+    /**
+     * Layers client-side TLS over a connected socket, as the blocking counterpart of {@link #dialling}. Closing the
+     * returned socket also closes the given one.
+     */
     public Socket over(Socket connected, String host, int port) throws IOException {
         SSLSocket socket = (SSLSocket) context.getSocketFactory().createSocket(connected, host, port, true);
         socket.setSSLParameters(naming(socket.getSSLParameters()));
@@ -249,19 +268,22 @@ public final class Tls {
         return parameters;
     }
 
-    /** True if the other side has shown a certificate with which it may answer as a node, not only ask as a client. */
+    /**
+     * Returns whether the peer presented a node certificate, that is, one that is valid for server authentication and
+     * not only for client authentication.
+     */
     public static boolean isNode(SSLSession session) {
         try {
             List<String> uses = ((X509Certificate) session.getPeerCertificates()[0]).getExtendedKeyUsage();
             return uses == null || uses.contains(SERVER_USE);
         } catch (SSLException | GeneralSecurityException e) {
-            return false; // It has shown none.
+            return false; // The peer presented no certificate.
         }
     }
 
     /**
-     * Bytes came that nobody sealed so: damage on the way, or the end of a handshake that the other side broke off. Another connection
-     * may do better.
+     * Returns whether the failure is a TLS record that failed its integrity check. This means that the data was
+     * corrupted in transit or that the peer aborted the handshake, so a new connection may succeed.
      */
     public static boolean isDamage(Throwable failure) {
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
@@ -272,7 +294,10 @@ public final class Tls {
         return false;
     }
 
-    /** What is wrong with a connection that failed; completes the sentence "n1 ...". */
+    /**
+     * Describes why a TLS connection failed, as a phrase that follows the name of the remote node, such as "has a
+     * certificate that has expired".
+     */
     public static String problem(Throwable failure) {
         boolean strange = false;
         String last = "";

@@ -7,26 +7,30 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * A transaction on keys of one shard: if all conditions hold, all writes take effect by one entry of the log, in their order and
- * under one version; else none does. Keys with the same <code>{tag}</code> share a shard.
+ * An atomic, conditional transaction on keys of one shard. If all conditions hold, all writes are applied in order, as
+ * one Raft log entry and with one version; otherwise nothing is written. Keys with the same <code>{tag}</code> are in
+ * the same shard.
  *
  * <pre>{@code
  * Txn.when(Condition.absent(lock)).then(Write.put(lock, holder, 30_000))
  * }</pre>
  */
 public record Txn(List<Condition> conditions, List<Write> writes) {
-    /** The time to live of a put that leaves the key's end as it is. */
+    /** A special TTL for a put that leaves the key's current TTL unchanged. */
     public static final long KEEP_TTL = -1;
 
-    /** The refusal of an increment of a value such as {@code abc}, {@code 1.5} or {@code 007}. */
+    /**
+     * The error message for an increment of a value that is not a canonical integer, such as {@code abc}, {@code 1.5}
+     * or {@code 007}.
+     */
     public static final String NO_INTEGER = "The value is not an integer, so nothing was written.";
 
-    /** The refusal of an increment whose sum has more than 64 bits. */
+    /** The error message for an increment whose result overflows 64 bits. */
     public static final String OVERFLOW = "The sum does not fit into 64 bits, so nothing was written.";
 
     private static final byte[] NOTHING = new byte[0];
 
-    /** Most bytes that a condition or write takes beside its key and value. */
+    /** The maximum encoded size of a condition or write, excluding its key and value. */
     private static final int STEP_BYTES = 20;
 
     private static final Test[] TESTS = Test.values();
@@ -37,29 +41,39 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         writes = List.copyOf(writes);
     }
 
-    /** The tests of a key. Their order gives the codes in logs on disk: never change it, add at the end. */
+    /**
+     * The comparison that a condition performs. The ordinals are stored in logs on disk, so never reorder the
+     * constants, and add new ones at the end.
+     */
     public enum Test {
-        /** The key has this version; 0: it does not exist. */
+        /** Holds if the key has the given version, where version 0 means that the key does not exist. */
         VERSION_IS,
         VERSION_IS_NOT,
-        /** The key exists and has this value. */
+        /** Holds if the key exists and has the given value. */
         VALUE_IS,
-        /** The key has another value, or does not exist. */
+        /** Holds if the key has a different value or does not exist. */
         VALUE_IS_NOT,
-        /** The key exists and has fewer ms left; one without an end has {@link Long#MAX_VALUE}. */
+        /**
+         * Holds if the key exists and its remaining TTL is less than the given number of milliseconds. A key without a
+         * TTL counts as having {@link Long#MAX_VALUE}.
+         */
         TTL_BELOW,
-        /** The key exists and has more ms left. */
+        /** Holds if the key exists and its remaining TTL is greater than the given number of milliseconds. */
         TTL_ABOVE
     }
 
     /**
-     * A test of one key, as it is before the writes.
+     * A precondition on one key, which is evaluated before any write of the transaction.
      *
-     * @param number the version or the ms of the test; else 0
-     * @param value of a test of the value; else empty
+     * @param number the version or the TTL in milliseconds to compare with; 0 for other comparisons
+     * @param value the value to compare with; empty for other comparisons
      */
     public record Condition(Test test, byte[] key, long number, byte[] value) {
-        /** @param version 0: the key does not exist */
+        /**
+         * Creates a condition that holds if the key has the given version.
+         *
+         * @param version the expected version, or 0 if the key must not exist
+         */
         public static Condition version(byte[] key, long version) {
             return new Condition(Test.VERSION_IS, key, version, NOTHING);
         }
@@ -97,33 +111,46 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         }
     }
 
-    /** The kinds of writes. Their order gives the codes in logs on disk: never change it, add at the end. */
+    /**
+     * The type of a write in a transaction. The ordinals are stored in logs on disk, so never reorder the constants,
+     * and add new ones at the end.
+     */
     public enum Action {
-        /** Sets the value, and the time to live in ms; 0: the key has no end; or {@link #KEEP_TTL}. */
+        /**
+         * Sets the key's value and its TTL in milliseconds. A TTL of 0 means no expiry, and {@link #KEEP_TTL} retains
+         * the current TTL.
+         */
         PUT,
-        /** Adds to the end of the value. The key keeps its end. */
+        /** Appends to the key's value. The TTL is unchanged. */
         APPEND,
         DELETE,
-        /** Adds the number to a decimal integer of 64 bits; a missing key counts as 0. The key keeps its end. */
+        /**
+         * Adds the number to the key's value, which must be a decimal 64-bit integer. A missing key counts as 0. The
+         * TTL is unchanged.
+         */
         INCR,
-        /** Sets the time to live in ms of a key that exists; 0 takes its end away. */
+        /** Sets the TTL of an existing key in milliseconds. A TTL of 0 removes the expiry. */
         EXPIRE,
-        /** Hands the value to those who watch for messages, with the key as its channel. Nothing is stored. */
+        /** Publishes the value to message watchers, using the key as the channel. Nothing is stored. */
         PUBLISH
     }
 
     /**
-     * A change of one key, which sees those before it in the transaction.
+     * A write to one key, which sees the effects of the earlier writes in the transaction.
      *
-     * @param value empty if the action has none
-     * @param number as its action says; else 0
+     * @param value the value, or empty if the action takes none
+     * @param number the TTL or the increment, depending on the action; otherwise 0
      */
     public record Write(Action action, byte[] key, byte[] value, long number) {
         public static Write put(byte[] key, byte[] value) {
             return put(key, value, 0);
         }
 
-        /** @param ttlMs 0: the key has no end; or {@link #KEEP_TTL} */
+        /**
+         * Creates a write that sets the value and the TTL of a key.
+         *
+         * @param ttlMs the TTL in milliseconds, 0 for no expiry, or {@link #KEEP_TTL}
+         */
         public static Write put(byte[] key, byte[] value, long ttlMs) {
             return new Write(Action.PUT, key, value, ttlMs);
         }
@@ -153,24 +180,24 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         }
     }
 
-    /** A transaction without conditions. */
+    /** Creates a transaction with the given writes and no conditions. */
     public static Txn of(Write... writes) {
         return new Txn(List.of(), List.of(writes));
     }
 
-    /** A transaction that only tests, until {@link #then} adds writes. */
+    /** Creates a transaction with the given conditions and no writes. Use {@link #then} to add writes. */
     public static Txn when(Condition... conditions) {
         return new Txn(List.of(conditions), List.of());
     }
 
-    /** This transaction with more writes. */
+    /** Returns a copy of this transaction with the given writes appended. */
     public Txn then(Write... more) {
         List<Write> all = new ArrayList<>(writes);
         all.addAll(List.of(more));
         return new Txn(conditions, all);
     }
 
-    /** The keys of the conditions, then those of the writes; one may stand there several times. */
+    /** Returns the keys of the conditions followed by the keys of the writes. The list may contain duplicates. */
     public List<byte[]> keys() {
         List<byte[]> keys = new ArrayList<>(conditions.size() + writes.size());
         conditions.forEach(condition -> keys.add(condition.key()));
@@ -185,7 +212,10 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
                 && keys().stream().allMatch(key -> Arrays.equals(key, firstKey()));
     }
 
-    /** The key that decides where it goes; empty if it has none. */
+    /**
+     * Returns the key that determines which shard the transaction is routed to, or an empty array if the transaction is
+     * empty.
+     */
     public byte[] firstKey() {
         if (!conditions.isEmpty()) {
             return conditions.get(0).key();
@@ -193,7 +223,7 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         return writes.isEmpty() ? NOTHING : writes.get(0).key();
     }
 
-    /** Its size in the log, at most. */
+    /** Returns an upper bound on the transaction's encoded size in the Raft log. */
     public long bytes() {
         long bytes = 0;
         for (Condition condition : conditions) {
@@ -205,7 +235,10 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         return bytes;
     }
 
-    /** Why no cluster takes it, as a sentence; null if one does. */
+    /**
+     * Validates the transaction against the protocol limits. Returns the error as a sentence, or null if the
+     * transaction is valid.
+     */
     public String problem() {
         int most = Math.max(conditions.size(), writes.size());
         if (most == 0 || most > Limits.TXN_STEPS_MAX) {
@@ -233,7 +266,10 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
                         + ".";
     }
 
-    /** Why these keys can't be in one transaction of a cluster with so many shards, as a sentence; null if they can. */
+    /**
+     * Checks that all keys are in the same shard of a cluster with {@code shardCount} shards, as a transaction
+     * requires. Returns the error as a sentence, or null if they are.
+     */
     public static String apart(List<byte[]> keys, int shards) {
         int first = keys.size() < 2 ? 0 : Shards.of(keys.get(0), shards);
         for (int i = 1; i < keys.size(); i++) {
@@ -252,12 +288,18 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         return null;
     }
 
-    /** A key in a sentence, which may go to a terminal or into one line of another protocol. */
+    /**
+     * Formats a key for an error message. Control characters are replaced, because the message may be written to a
+     * terminal or a line-based protocol.
+     */
     private static String shown(byte[] key) {
         return new String(key, StandardCharsets.UTF_8).replaceAll("\\p{C}", "?");
     }
 
-    /** The integer that a value spells, or null. Only what comes back the same counts, as in Redis: 007 and +7 are texts. */
+    /**
+     * Parses a value as a 64-bit integer, or returns null if it is not one. As in Redis, only the canonical form is
+     * accepted, so {@code 007} and {@code +7} are not integers.
+     */
     public static Long integer(byte[] value) {
         if (value.length > 20) {
             return null;
@@ -271,7 +313,10 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         }
     }
 
-    /** Writes its bytes, which are the same on the wire and in the log: two lists, each item with its fields in their order. */
+    /**
+     * Encodes the transaction in the format that is used both on the wire and in the log: the list of conditions and
+     * then the list of writes, each item with its components in declaration order.
+     */
     public void write(BytesWriter out) {
         out.varint(conditions.size());
         for (Condition condition : conditions) {
@@ -289,7 +334,11 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         }
     }
 
-    /** @throws ProtocolException if it is not what {@link #write} wrote */
+    /**
+     * Decodes a transaction that was encoded by {@link #write}.
+     *
+     * @throws ProtocolException if the bytes are not a valid transaction
+     */
     public static Txn read(BytesReader in) throws ProtocolException {
         return new Txn(
                 in.list(4, Limits.TXN_STEPS_MAX, Txn::readCondition), in.list(4, Limits.TXN_STEPS_MAX, Txn::readWrite));

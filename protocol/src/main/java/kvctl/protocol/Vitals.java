@@ -3,15 +3,17 @@ package kvctl.protocol;
 import java.util.List;
 
 /**
- * How a node gets on with its machine and with the other nodes.
+ * A node's host health report, which covers its clock, file descriptors, backups, certificates, peer connections and
+ * file permissions.
  *
- * @param nowMs the node's wall clock, ms since 1970
- * @param openFiles files and sockets that the process has open; 0 where the system does not tell
- * @param mostFiles how many it may have; 0 where the system does not tell
- * @param backupMs when the node was last told of a complete backup, by its wall clock; 0: never
- * @param ends of the certificates that the node runs with; null without TLS
- * @param links to the other nodes
- * @param flaws of its data directory
+ * @param nowMs the node's wall-clock time in epoch milliseconds
+ * @param openFiles the number of files and sockets that the process has open, or 0 if the operating system does not
+ *     report it
+ * @param mostFiles the process's limit on open files, or 0 if the operating system does not report it
+ * @param backupMs the wall-clock time at which the node was last notified of a completed backup, or 0 if never
+ * @param ends the expiry times of the certificates that the node is using, or null without TLS
+ * @param links the node's connections to the other nodes
+ * @param flaws the permission problems of the node's data directory
  */
 public record Vitals(
         long nowMs,
@@ -22,9 +24,9 @@ public record Vitals(
         List<Link> links,
         List<FileFlaw> flaws) {
     /**
-     * The connection that a node dials to another one.
+     * The state of a node's outbound connection to one peer.
      *
-     * @param refusal why the last try ended in the hello or in the TLS handshake; empty if it did not
+     * @param refusal the reason why the last attempt failed during the hello or the TLS handshake; empty if it did not
      */
     public record Link(String peer, boolean isUp, String refusal) {}
 

@@ -2,30 +2,37 @@ package kvctl.protocol;
 
 import java.util.Map;
 
-/** What a replica says of itself, whichever question it was asked. */
+/**
+ * The state of one replica as reported by its node: its role, its term and the leader that it knows. This is the part
+ * that status and diagnostics responses have in common.
+ */
 public interface Voice {
-    /** The word of a {@link Role}. */
+    /** Returns the replica's role, in the form of {@link Role#word}. */
     String role();
 
     long term();
 
-    /** Leader of the term as far as known; 0: none. */
+    /** Returns the id of the current term's leader, or 0 if the replica knows of none. */
     int leaderId();
 
     default boolean is(Role role) {
         return role.word().equals(role());
     }
 
-    /** It knows no leader, and has a use for one. */
+    /**
+     * Returns whether the replica needs a leader but knows of none. Always false for an external program that does not
+     * report roles.
+     */
     default boolean lacksLeader() {
         return leaderId() == 0 && !is(Role.UNTOLD);
     }
 
     /**
-     * Who leads a group: by its own word, of two the one with the higher term.
+     * Returns the node whose replica reports itself as the group's leader. If several do, the one with the highest term
+     * is returned.
      *
-     * @param voices of all replicas of the group that answer, each under the name or number of its node
-     * @return null if nobody does
+     * @param replicas the states of all responding replicas of the group, keyed by node name or id
+     * @return the key of the leader, or null if no replica claims leadership
      */
     static <K> K leader(Map<K, ? extends Voice> voices) {
         K leader = null;

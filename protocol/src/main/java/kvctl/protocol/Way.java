@@ -3,13 +3,14 @@ package kvctl.protocol;
 import java.util.List;
 
 /**
- * The way of one request through the node that took it up, see {@link Request.Explain}.
+ * A request trace: the steps of one request on the node that handled it. See {@link Request.Explain}.
  *
- * @param index of the entry that it became in the group's log; 0: it is a read, or the node knows nothing of it
- * @param steps in the order of time; empty: the node knows nothing of it
+ * @param index the index of the request's entry in the group's Raft log; 0 for a read, or if the node does not know the
+ *     request
+ * @param steps the steps in chronological order; empty if the node does not know the request
  */
 public record Way(int groupId, long index, long term, List<Step> steps) {
-    /** Of a request that the node does not know, or has forgotten. */
+    /** The empty trace, which is returned for a request that the node never saw or no longer remembers. */
     public static final Way UNKNOWN = new Way(0, 0, 0, List.of());
 
     public Way {
@@ -17,24 +18,22 @@ public record Way(int groupId, long index, long term, List<Step> steps) {
     }
 
     /**
-     * Something that was done, as the asked node saw it.
-     *
-     * <table>
-     *   <caption>Kinds; there may be others in later releases</caption>
-     *   <tr><td>taken<td>the node's loop took the request up
-     *   <tr><td>sent<td>the entry left for the others; of a read the question whether this node still leads
-     *   <tr><td>saved<td>the entry is durable here
-     *   <tr><td>has<td>the node has heard that it is durable at the follower {@code nodeId}
-     *   <tr><td>committed<td>a majority has it
-     *   <tr><td>applied<td>it is applied here
-     *   <tr><td>confirmed<td>of a read: a majority has answered
-     *   <tr><td>read<td>the value was read
-     *   <tr><td>answered<td>the answer left for the client
-     *   <tr><td>steps-down<td>the node led no more before the write was committed; the client was told so
+     * One step in a request trace, as observed by the node that handled the request.
+     * <table> <caption>Step kinds; later releases may add more</caption>
+     * <tr><td>taken<td>the node's event loop started to process the request
+     * <tr><td>sent<td>the entry was sent to the followers; for a read, the leadership check was sent
+     * <tr><td>saved<td>the entry became durable on this node
+     * <tr><td>has<td>the node learned that the entry is durable on the follower {@code nodeId}
+     * <tr><td>committed<td>the entry was stored by a majority
+     * <tr><td>applied<td>the entry was applied on this node
+     * <tr><td>confirmed<td>for a read, a majority confirmed the node's leadership
+     * <tr><td>read<td>the value was read
+     * <tr><td>answered<td>the response was sent to the client
+     * <tr><td>steps-down<td>the node lost leadership before the write was committed, and reported this to the client
      * </table>
      *
-     * @param nodeId 0: the asked node itself
-     * @param atUs microseconds after the request had come
+     * @param nodeId the node that the step refers to, or 0 for the node that handled the request
+     * @param atUs the time since the request arrived, in microseconds
      */
     public record Step(String kind, int nodeId, long atUs) {}
 }

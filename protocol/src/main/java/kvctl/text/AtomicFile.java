@@ -10,22 +10,29 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 
-/** A file of a few lines that another process may read at any time: it finds the old text or the new one, never a part. */
+/**
+ * Atomically replaces small files that other processes may read at any time. A reader sees either the old or the new
+ * content, never a partial write.
+ */
 public final class AtomicFile {
     private AtomicFile() {}
 
-    /** Not synced: a power cut may take it. */
+    /** Replaces the file atomically but does not fsync it, so the update may be lost in a power failure. */
     public static void replace(Path file, String text) throws IOException {
         Path next = Files.writeString(next(file), text);
         Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
     }
 
-    /** Durable on return. */
+    /** Replaces the file atomically and fsyncs it, so the update is durable when this method returns. */
     public static void replaceDurably(Path file, String text) throws IOException {
         replaceDurably(file, text.getBytes(StandardCharsets.UTF_8), next(file));
     }
 
-    /** @param next in the same folder; is written first, and becomes the file */
+    /**
+     * Replaces the file atomically and durably, using the given temporary file.
+     *
+     * @param tempFile a path in the same directory, which is written first and then renamed to {@code file}
+     */
     public static void replaceDurably(Path file, byte[] content, Path next) throws IOException {
         try (FileChannel channel = FileChannel.open(
                 next, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
@@ -39,11 +46,11 @@ public final class AtomicFile {
         sync(file.toAbsolutePath().getParent());
     }
 
-    /** Makes a file's content, or which files a folder has, outlast a power cut. */
+    /** Fsyncs a file's content or a directory's entries, so that they survive a power failure. */
     public static void sync(Path path) throws IOException {
         if (FileSystems.getDefault()
                 .supportedFileAttributeViews()
-                .contains("posix")) { // Elsewhere no folder can be opened.
+                .contains("posix")) { // Directories can be opened only on POSIX file systems.
             try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
                 channel.force(true);
             }

@@ -5,13 +5,16 @@ import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 
-/** Keys and values are bytes; these are the ways to show them. */
+/** Converts keys and values, which are arbitrary bytes, to and from text. */
 public final class Bytes {
     public static final String HEX = "0123456789abcdef";
 
     private Bytes() {}
 
-    /** The UTF-8 bytes of the text; a lone surrogate U+DC80..U+DCFF stands for the byte 80..ff as in command lines. */
+    /**
+     * Encodes text as UTF-8. A lone surrogate U+DC80..U+DCFF is an escape for the raw byte 0x80..0xFF, as in
+     * command-line arguments.
+     */
     public static byte[] of(String text) {
         boolean plain = true;
         for (int i = 0; i < text.length() && plain; i++) {
@@ -35,7 +38,10 @@ public final class Bytes {
         return out.toByteArray();
     }
 
-    /** The reverse: bytes that are not UTF-8 become lone surrogates. */
+    /**
+     * Decodes UTF-8 losslessly, as the inverse of {@link #of}. Each byte that is not valid UTF-8 becomes a lone
+     * surrogate.
+     */
     public static String text(byte[] bytes) {
         String utf8 = utf8OrNull(bytes);
         if (utf8 != null) {
@@ -55,7 +61,7 @@ public final class Bytes {
         return out.toString();
     }
 
-    /** The text, or null if the bytes are not valid UTF-8. */
+    /** Decodes the bytes as UTF-8, or returns null if they are not valid UTF-8. */
     public static String utf8OrNull(byte[] bytes) {
         try {
             return StandardCharsets.UTF_8
@@ -68,9 +74,10 @@ public final class Bytes {
     }
 
     /**
-     * Text that is safe on a terminal: control characters and bytes that are not UTF-8 become {@code \xHH}.
+     * Converts bytes to text that is safe to print on a terminal. Control characters and bytes that are not valid UTF-8
+     * are escaped as {@code \xHH}.
      *
-     * @param lines whether line feeds and tabs stay as they are
+     * @param multiline whether line feeds and tabs are left unescaped
      */
     public static String shown(byte[] bytes, boolean lines) {
         StringBuilder out = new StringBuilder(bytes.length);
@@ -94,7 +101,10 @@ public final class Bytes {
         return out.toString();
     }
 
-    /** Characters that change how their neighbours are shown: a terminal should not obey a stored value. */
+    /**
+     * Returns whether the code point is a bidirectional control, a Unicode line or paragraph separator, or a byte order
+     * mark. These are escaped so that a stored value cannot change how a terminal displays the surrounding text.
+     */
     private static boolean invisible(int c) {
         return c == 0x2028 || c == 0x2029 || c >= 0x202a && c <= 0x202e || c >= 0x2066 && c <= 0x2069 || c == 0xfeff;
     }
@@ -103,7 +113,7 @@ public final class Bytes {
         out.append("\\x").append(HEX.charAt((b >> 4) & 15)).append(HEX.charAt(b & 15));
     }
 
-    /** Length of the valid UTF-8 character at this place; 0 if there is none. */
+    /** Returns the length in bytes of the UTF-8 sequence at {@code offset}, or 0 if there is no valid sequence. */
     private static int characterLength(byte[] bytes, int at) {
         int b = bytes[at] & 0xff;
         int length =

@@ -3,20 +3,27 @@ package kvctl.text;
 import java.util.Locale;
 
 /**
- * Characters that look like another one, or like nothing: programs put them into texts that people copy, or in the place
- * of what people type. Names them in messages, and knows what was typed. Stateless.
+ * Detects confusable Unicode characters, such as curly quotes, dashes, ligatures and invisible characters, which other
+ * programs insert into copied text or substitute for what the user typed. Describes them in error messages and maps
+ * them to their ASCII equivalents. Stateless.
  */
 public final class Confusables {
     private static final String DOUBLE_QUOTES = "\u201c\u201d\u201e\u201f\u00ab\u00bb\u2033";
     private static final String SINGLE_QUOTES = "\u2018\u2019\u201a\u201b\u2039\u203a\u2032";
     private static final String DASHES = "\u2010\u2011\u2012\u2013\u2015\u2212";
 
-    /** Some fonts have one character for such letters, which stays when text is copied from a PDF. */
+    /**
+     * The letters that the ligatures U+FB00 to U+FB06 represent. Ligatures are preserved when text is copied from a
+     * PDF.
+     */
     private static final String[] LIGATURES = {"ff", "fi", "fl", "ffi", "ffl", "st", "st"};
 
     private Confusables() {}
 
-    /** The character and its number; the number alone if it can't be seen. */
+    /**
+     * Formats a character followed by its code point in U+XXXX notation, or only the code point if the character is
+     * invisible.
+     */
     public static String named(int character) {
         String number = String.format(Locale.ROOT, "U+%04X", character);
         boolean isSeen = !Character.isSpaceChar(character)
@@ -25,7 +32,10 @@ public final class Confusables {
         return isSeen ? String.valueOf(Character.toChars(character)) + " (" + number + ")" : number;
     }
 
-    /** The first one in the text that is not ASCII, as above; null if there is none. */
+    /**
+     * Returns the first non-ASCII character of the text in the format of {@link #formatCodePoint}, or null if there is
+     * none.
+     */
     public static String firstIn(String text) {
         return text.codePoints()
                 .filter(character -> character > 0x7e)
@@ -34,7 +44,7 @@ public final class Confusables {
                 .orElse(null);
     }
 
-    /** Where the first character stands that is odd there; -1 if there is none. */
+    /** Returns the index of the first confusable character in the text, or -1 if there is none. */
     public static int indexIn(String text) {
         for (int i = 0; i < text.length(); i++) {
             if (isOdd(text, i)) {
@@ -44,7 +54,11 @@ public final class Confusables {
         return -1;
     }
 
-    /** Whether people type something else for what stands there. Emojis and words of some languages need joiners. */
+    /**
+     * Returns whether the character at {@code index} is probably a substitute for what the user meant to type. A
+     * zero-width joiner or non-joiner between non-ASCII characters does not count, because emojis and some languages
+     * need them.
+     */
     public static boolean isOdd(String text, int at) {
         char c = text.charAt(at);
         boolean isJoiner = c == '\u200c' || c == '\u200d';
@@ -56,7 +70,10 @@ public final class Confusables {
         return !joins && typed(c) != null;
     }
 
-    /** What people type for it, nothing if it can't be seen; null if they mean the character itself. */
+    /**
+     * Returns the ASCII text that a confusable character replaces, an empty string for an invisible character, or null
+     * if the character is not confusable.
+     */
     public static String typed(int c) {
         if (c >= ' ' && c < 0x7f || c == '\t' || c == '\n' || c == '\r') {
             return null;
@@ -81,7 +98,10 @@ public final class Confusables {
         return isWide ? String.valueOf((char) (c - 0xfee0)) : c == 0x2026 ? "..." : null;
     }
 
-    /** A clause that names an odd character, and says what to do where it has no meaning. */
+    /**
+     * Returns a clause for an error message that describes an unexpected character and advises the user to delete or
+     * replace it.
+     */
     public static String advice(int character) {
         String typed = typed(character);
         String instead = " ".equals(typed) ? "a blank" : "\n".equals(typed) ? "a line end" : typed;
@@ -89,7 +109,7 @@ public final class Confusables {
                 + (typed == null || typed.isEmpty() ? "delete it" : "type " + instead + " instead");
     }
 
-    /** As {@link #named}, and what it is called if it can't be seen. */
+    /** Formats a character like {@link #formatCodePoint}, and adds its Unicode name if it is invisible. */
     public static String called(int character) {
         String named = named(character);
         String name = named.startsWith("U+") ? Character.getName(character) : null;

@@ -1,5 +1,5 @@
 /**
- * What people save and type, read as they meant it, and named in messages where it can't be; and what they read when something was
- * not done.
+ * Utilities for user-facing text: tolerant decoding of files and typed input, descriptions of input that cannot be
+ * interpreted, and the errors and exit codes of failed commands.
  */
 package kvctl.text;
