@@ -2,17 +2,20 @@ package kvctl.text;
 
 import kvctl.protocol.DurationText;
 
-/** Durations as users write and read them: {@code 500ms}, {@code 2s}, {@code 1.5s}, {@code 3m}, {@code 1h}. */
+/**
+ * Parses durations in command-line arguments, such as {@code 500ms}, {@code 2s}, {@code 1.5s}, {@code 3m} or
+ * {@code 1h}, and formats durations for display.
+ */
 public final class Durations {
     private static final long DAY_MS = 24L * 3_600_000;
 
     private Durations() {}
 
     /**
-     * Reads a duration; a number without unit means seconds.
+     * Parses a duration. A number without a unit is interpreted as seconds.
      *
-     * @return milliseconds, 0 to one day
-     * @throws UserException (usage) if the text is no duration
+     * @return the duration in milliseconds, between 0 and one day
+     * @throws UserException with the usage exit code if the text is not a valid duration in that range
      */
     public static long parseMs(String text) {
         long ms = DurationText.parseSecondsMs(text.trim());
@@ -22,7 +25,7 @@ public final class Durations {
         return ms;
     }
 
-    /** Short text for humans: {@code 840 ms}, {@code 2.0 s}, {@code 3 m 20 s}. */
+    /** Formats a duration as short human-readable text, such as {@code 840 ms}, {@code 2.0 s} or {@code 3 m 20 s}. */
     public static String text(long ms) {
         if (ms < 1_000) {
             return ms + " ms";

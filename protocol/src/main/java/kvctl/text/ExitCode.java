@@ -1,46 +1,46 @@
 package kvctl.text;
 
 /**
- * How a command ended, as scripts see it. The numbers and the names (in JSON errors and after {@code expect-error}) are
- * frozen: scripts depend on them.
+ * The exit codes of the command-line tool. Scripts depend on the numbers and on the names, which appear in JSON errors
+ * and after {@code expect-error}, so neither may change.
  */
 public enum ExitCode {
-    /** The command did what it was asked to do; an empty scan is a success. */
+    /** The command succeeded. A scan that finds no keys is also a success. */
     OK(0, "success; also an empty scan"),
-    /** A bug in kvctl; a report file is named. */
+    /** The command hit a bug in kvctl. The error message names a report file. */
     INTERNAL(1, "a bug in kvctl; the message names the report file"),
-    /** The command line itself is wrong. */
+    /** The command line is invalid. */
     USAGE(2, "a wrong command, option, quote, format or size"),
-    /** There is no such key. */
+    /** The key does not exist. */
     NOT_FOUND(3, "the key does not exist (get, delete --must-exist)"),
-    /** No node answers. */
+    /** No node responded. */
     UNREACHABLE(4, "the cluster or a node can't be reached"),
-    /** No leader in time, and certainly nothing was changed. */
+    /** No leader was available before the timeout, and it is certain that nothing was changed. */
     NO_QUORUM(5, "no leader or majority in time; nothing was applied"),
-    /** A write was sent and not answered. */
+    /** A write was sent but received no response, so it may or may not have been applied. */
     UNKNOWN_OUTCOME(6, "a write got no answer; it may or may not be applied"),
-    /** The state is not as the command requires it. */
+    /** The current state does not meet a precondition of the command. */
     CONFLICT(7, "another version, a name in use, another change under way"),
-    /** The topology, a port or a data directory is not usable. */
+    /** The topology, a port or a data directory cannot be used. */
     CONFIG(8, "invalid topology, port in use, file or folder unusable"),
-    /** Refused without the user's consent, or without the token for it. */
+    /** The command was rejected because the user did not confirm it or does not have the required token. */
     UNSAFE(
             9,
             "refused: neither confirmed nor with --yes (which 'delete --prefix' needs on a terminal only), or the token or"
                     + " certificate is not accepted"),
-    /** The script expected something else. */
+    /** An expectation was not met, such as an assertion in a script. */
     EXPECTATION(10, "something else was expected, a case of verify failed, or doctor found a problem"),
-    /** The history of a check can't be explained. */
+    /** A consistency check found that the recorded history violates a guarantee. */
     VIOLATED(11, "what clients saw breaks a promise (check, verify)"),
-    /** A check that says neither yes nor no. */
+    /** A consistency check was inconclusive. */
     UNDECIDED(12, "no verdict: too little load, or the search was given up"),
-    /** The result, or its end, has got nowhere. */
+    /** All or part of the command's output could not be written. */
     OUTPUT(
             13,
             "incomplete output: the disk is full, a key has a line feed (keys), or a script's output has lost its reader"),
-    /** Ctrl-C. */
+    /** The command was interrupted by Ctrl-C (SIGINT). */
     INTERRUPTED(130, "interrupted by Ctrl-C (SIGINT)"),
-    /** Told to end. */
+    /** The command was terminated by SIGTERM. */
     TERMINATED(143, "ended by SIGTERM");
 
     private final int code;
@@ -60,17 +60,17 @@ public enum ExitCode {
         return INTERNAL;
     }
 
-    /** What the process returns to the shell. */
+    /** Returns the numeric exit status of the process. */
     public int code() {
         return code;
     }
 
-    /** One line for humans. */
+    /** Returns a one-line description of this exit code for help output. */
     public String meaning() {
         return meaning;
     }
 
-    /** Whether the same command may succeed later without a change. */
+    /** Returns whether the same command may succeed if it is retried later. */
     public boolean retryable() {
         return this == UNREACHABLE || this == NO_QUORUM;
     }

@@ -7,17 +7,20 @@ import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 
-/** Why a file can't be used. The messages of Java's exceptions are mostly just the file's name. Stateless. */
+/**
+ * Turns file I/O exceptions into readable error messages, because the messages of the JDK's exceptions often contain
+ * only the file name. Stateless.
+ */
 public final class FileError {
     private FileError() {}
 
-    /** A sentence that names the file, if the exception does. */
+    /** Returns a complete sentence that describes the error and includes the file name, if the exception has one. */
     public static String sentence(IOException e) {
         String file = e instanceof FileSystemException system ? system.getFile() : null;
         return (file == null ? "" : "Cannot use " + file + ": ") + why(e) + ".";
     }
 
-    /** The end of a sentence, without a full stop. */
+    /** Returns the reason for the error as a clause that can end a sentence, without a final period. */
     public static String why(IOException e) {
         if (e instanceof NoSuchFileException) {
             return "there is no such file or folder";

@@ -14,16 +14,19 @@ import java.nio.file.Path;
 import java.util.Locale;
 
 /**
- * Text that people saved: in UTF-8 or, as Windows does, in UTF-16, with a mark at its beginning or without. Other bytes are
- * refused with their place, because which code page they are of can only be guessed. Takes no more of a stream than is there,
- * so that a pipe can be read line by line.
+ * A reader for user-supplied text that detects whether it is UTF-8 or, as is common on Windows, UTF-16, with or without
+ * a byte order mark. Any other bytes are rejected with their line and column, because a legacy code page could only be
+ * guessed. The reader does not wait for more input than is available, so a pipe can be read line by line.
  */
 public final class TextDecoder extends Reader {
     private static final char MARK = '\ufeff';
     private static final int GZIP = 0x1f8b;
     private static final int ZIP = 0x504b0304;
 
-    /** The bytes are no text. The message says what they are and what to do, without the place. */
+    /**
+     * Thrown when the input is not UTF-8 or UTF-16 text. The message describes the problem and how to fix it, but does
+     * not include the position.
+     */
     public static final class Unreadable extends IOException {
         private static final long serialVersionUID = 1;
 
@@ -36,12 +39,12 @@ public final class TextDecoder extends Reader {
             this.column = column;
         }
 
-        /** From 1. */
+        /** Returns the line number of the error, starting at 1. */
         public int line() {
             return line;
         }
 
-        /** From 1. */
+        /** Returns the column number of the error, starting at 1. */
         public int column() {
             return column;
         }
@@ -61,7 +64,7 @@ public final class TextDecoder extends Reader {
         this.in = in;
     }
 
-    /** All of a file. */
+    /** Reads and decodes an entire file. */
     public static String read(Path file) throws IOException {
         try (Reader reader = new TextDecoder(Files.newInputStream(file))) {
             StringWriter text = new StringWriter();
@@ -82,13 +85,16 @@ public final class TextDecoder extends Reader {
         return count;
     }
 
-    /** False: nobody knows when more will come. */
+    /** Returns whether input is available. If not, the next read may block indefinitely. */
     @Override
     public boolean ready() throws IOException {
         return chars.hasRemaining() || in.available() > 0;
     }
 
-    /** False: that was all. */
+    /**
+     * Decodes the next batch of characters, or reads more bytes if none can be decoded yet. Returns false at the end of
+     * the input.
+     */
     private boolean decode() throws IOException {
         if (decoder == null) {
             begin();
@@ -102,7 +108,7 @@ public final class TextDecoder extends Reader {
         }
         count();
         if (chars.hasRemaining()) {
-            return true; // What is wrong behind it is told when it is its turn.
+            return true; // A decoding error after these characters is reported once they have been consumed.
         }
         if (result.isError()) {
             String value = String.format(Locale.ROOT, "0x%02X", bytes.get(bytes.position()));
@@ -116,7 +122,10 @@ public final class TextDecoder extends Reader {
         return false;
     }
 
-    /** Finds out what the bytes are. Without a mark, every other one of UTF-16 is 0, at least in the first character. */
+    /**
+     * Detects the encoding from the first bytes, and rejects gzip and zip files. UTF-16 without a byte order mark is
+     * recognized by the zero byte in its first character.
+     */
     private void begin() throws IOException {
         while (bytes.remaining() < 2 && !isEnded) {
             fill();
@@ -142,7 +151,7 @@ public final class TextDecoder extends Reader {
         bytes.position(bytes.position() + Math.max(0, count)).flip();
     }
 
-    /** Where the next character stands, whichever system ended the lines. */
+    /** Advances the line and column past the newly decoded characters. CR, LF and CRLF each count as one line break. */
     private void count() {
         for (int i = chars.position(); i < chars.limit(); i++) {
             char c = chars.get(i);

@@ -4,19 +4,26 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The text of a token file: one token on each line. The first one is shown and all are accepted, so a cluster can change its tokens
- * one node at a time. A line that begins with {@code #} is a comment, unless it is the only one: a token may begin so.
+ * Parses an access token file, which has one token per line. The first token is presented to other nodes and all tokens
+ * are accepted, so a cluster can rotate its tokens one node at a time. A line that starts with {@code #} is a comment,
+ * unless it is the only line, because a token may start with that character.
  */
 public final class Tokens {
     private Tokens() {}
 
-    /** The token to show; empty if there is none. */
+    /**
+     * Returns the first token in the file, which is the one to present when connecting, or an empty string if there is
+     * none.
+     */
     public static String first(String text) {
         List<String> all = all(text);
         return all.isEmpty() ? "" : all.get(0);
     }
 
-    /** The tokens to accept. Without a stream, since each one-shot command comes here. */
+    /**
+     * Returns all tokens in the file, each of which is accepted. Avoids streams to keep startup fast, because every
+     * one-shot command calls this method.
+     */
     public static List<String> all(String text) {
         String[] lines = text.strip().split("\n", -1);
         List<String> tokens = new ArrayList<>();
@@ -29,7 +36,7 @@ public final class Tokens {
         return List.copyOf(tokens);
     }
 
-    /** Whether a file of several lines can't hold this token. */
+    /** Returns whether the token would be treated as a comment in a token file with several lines. */
     public static boolean isCommentAmongOthers(String token) {
         return token.startsWith("#");
     }

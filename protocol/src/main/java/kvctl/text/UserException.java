@@ -1,20 +1,25 @@
 package kvctl.text;
 
-/** A command ended without success for a reason that the user can understand: one line, and what to do next. */
+/**
+ * Thrown when a command fails for a reason that the user can understand. It carries an exit code, a one-line message
+ * and a hint about what to do next.
+ */
 public final class UserException extends RuntimeException {
     private final ExitCode code;
     private final String hint;
     private boolean isPartlyDone;
 
     /**
-     * @param message what happened and where: one line, ending with a full stop
-     * @param hint what to do next, without "hint:"; null if there is nothing to advise
+     * Creates an exception without a cause.
+     *
+     * @param message what went wrong and where, as one line that ends with a period
+     * @param hint what the user should do next, without the "hint:" prefix; null if there is no advice
      */
     public UserException(ExitCode code, String message, String hint) {
         this(code, message, hint, null);
     }
 
-    /** As above, with the cause that {@code --debug} shows. */
+    /** Creates an exception with a cause, which is printed if {@code --debug} is given. */
     public UserException(ExitCode code, String message, String hint, Throwable cause) {
         super(message, cause);
         this.code = code;
@@ -25,7 +30,7 @@ public final class UserException extends RuntimeException {
         return new UserException(ExitCode.USAGE, message, hint);
     }
 
-    /** Some of what was to be done is done. */
+    /** Records whether the command completed part of its work before it failed, and returns this exception. */
     public UserException partlyDone(boolean isDone) {
         isPartlyDone = isDone;
         return this;
@@ -39,7 +44,7 @@ public final class UserException extends RuntimeException {
         return code;
     }
 
-    /** Null if there is nothing to advise. */
+    /** Returns advice on what the user should do next, or null if there is none. */
     public String hint() {
         return hint;
     }

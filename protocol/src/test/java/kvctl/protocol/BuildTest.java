@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
+/** Tests the parsing and formatting of build names and commit hashes in {@link Build}. */
 final class BuildTest {
     private static final String COMMIT = "28bc628d" + "0".repeat(32);
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import org.junit.jupiter.api.Test;
 
+/** Tests varint encoding and the rejection of malformed input by {@link BytesWriter} and {@link BytesReader}. */
 class BytesTest {
     @Test
     void varintsKeepAllSixtyFourBits() throws Exception {

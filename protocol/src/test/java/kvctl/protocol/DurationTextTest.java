@@ -6,6 +6,7 @@ import java.util.List;
 import kvctl.client.Reads;
 import org.junit.jupiter.api.Test;
 
+/** Tests duration parsing in {@link DurationText} and in the staleness bounds of reads. */
 class DurationTextTest {
     @Test
     void everyUnitIsUnderstood() {

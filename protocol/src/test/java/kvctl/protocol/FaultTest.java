@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
+/** Tests the parsing, formatting and validation of {@link Fault} rules. */
 class FaultTest {
     private static Fault parse(String text) {
         return Fault.parse(text, name -> {

@@ -13,6 +13,7 @@ import org.junit.jupiter.api.condition.DisabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests how {@link FileFlaw} detects world-readable secrets and unwritable data files. */
 @DisabledOnOs(OS.WINDOWS)
 final class FileFlawTest {
     @TempDir

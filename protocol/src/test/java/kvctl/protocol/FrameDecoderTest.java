@@ -13,6 +13,9 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests the Netty frame decoder and encoder: fragmented input, malformed input, size limits and the handshake timeout.
+ */
 class FrameDecoderTest {
     private final FrameDecoder decoder = new FrameDecoder(1000);
     private EmbeddedChannel channel;
@@ -20,8 +23,8 @@ class FrameDecoderTest {
     @BeforeEach
     void open() {
         channel = new EmbeddedChannel();
-        channel.freezeTime(); // before the decoder starts its timer, so that a busy machine is no slower than an idle
-        // one
+        // Freeze time before the decoder starts its timer, so that the tests do not depend on machine load.
+        channel.freezeTime();
         channel.pipeline().addLast(new FrameEncoder(), decoder);
     }
 

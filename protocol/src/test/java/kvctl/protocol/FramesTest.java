@@ -11,6 +11,10 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests the binary encoding of frames: round trips, rejection of corrupt input, and compatibility with the released
+ * format.
+ */
 class FramesTest {
     @Test
     void everyFrameComesBackAsItWas() throws Exception {
@@ -213,7 +217,7 @@ class FramesTest {
         return out.toBytes();
     }
 
-    /** A frame with this body and the checksum that belongs to it. */
+    /** Wraps the body in a frame with the correct length and checksum. */
     static byte[] sealed(byte[] body) {
         BytesWriter out = new BytesWriter();
         int start = Frames.begin(out, body[0]);

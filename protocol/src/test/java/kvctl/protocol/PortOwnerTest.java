@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 
-/** A secret goes to a port of this machine only if it is not another user's. */
+/** Tests the check that prevents a token from being sent to a local port that another user owns. */
 class PortOwnerTest {
     private static final byte[] LOOPBACK = {127, 0, 0, 1};
     private static final String EXACT = "0100007F";

@@ -5,7 +5,9 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.stream.Stream;
 
-/** At least one frame of every kind, with fields drawn from a seed. */
+/**
+ * Generates test data for the codecs: at least one frame of every type, with random field values derived from a seed.
+ */
 final class Samples {
     private final SplittableRandom random;
 
@@ -162,7 +164,7 @@ final class Samples {
                 .toList();
     }
 
-    /** One of each kind. */
+    /** Returns one fault rule of each type. */
     List<Fault> faults() {
         int from = 1 + id() / 2;
         int to = from + 1;

@@ -5,8 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
+/** Tests how {@link Shards} maps keys to hash slots and shards. */
 class ShardsTest {
-    /** Slots decide where data lies, so they must never change. 0x31c3 is the published CRC of "123456789". */
+    /**
+     * Verifies the hash slots, which determine where data is stored and so must never change. 0x31c3 is the published
+     * CRC-16 check value of "123456789".
+     */
     @Test
     void slotsAreThoseOfRedisCluster() {
         assertThat(slot("123456789")).isEqualTo(0x31c3);

@@ -17,8 +17,11 @@ import java.nio.charset.Charset;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
+/** Tests encoding detection, error positions and incremental reading in {@link TextDecoder}. */
 final class TextDecoderTest {
-    /** Longer than the buffers, so that characters are cut at their ends. */
+    /**
+     * A text that is longer than the decoder's buffers, so that multi-byte characters are split at buffer boundaries.
+     */
     private static final String LONG = "put k \u00fc\u20ac\ud83d\ude00\r\n".repeat(5_000);
 
     @Test
@@ -46,7 +49,10 @@ final class TextDecoderTest {
         assertRefused(new byte[] {'P', 'K', 3, 4, 20}, 1, 1, "this is a zip file");
     }
 
-    /** Whoever writes into a pipe may wait for what becomes of his first line. */
+    /**
+     * Verifies that a line can be read before more input arrives, because the process that writes to a pipe may wait
+     * for the result of its first line.
+     */
     @Test
     void aLineOfAPipeIsReadBeforeTheNextOneIsThere() throws IOException {
         try (PipedOutputStream out = new PipedOutputStream();
@@ -61,7 +67,7 @@ final class TextDecoderTest {
     }
 
     private static String read(byte[] bytes) throws IOException {
-        int cut = Math.min(1, bytes.length); // A stream may give less than it is asked for.
+        int cut = Math.min(1, bytes.length); // Simulate a short read, which any stream may return.
         try (TextDecoder text = new TextDecoder(new SequenceInputStream(
                 new ByteArrayInputStream(bytes, 0, cut), new ByteArrayInputStream(bytes, cut, bytes.length - cut)))) {
             StringBuilder all = new StringBuilder();
