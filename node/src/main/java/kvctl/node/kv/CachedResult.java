@@ -6,16 +6,19 @@ import kvctl.protocol.SizeText;
 import kvctl.protocol.Txn;
 
 /**
- * What became of a write, small enough to be kept for its repeats: never a value (HAZARDS E2, E6).
+ * The outcome of a write, cached in its session so that retries get the same response. It stays small because it never
+ * contains a value (HAZARDS E2, E6).
  *
- * @param number version for {@link #WRITTEN}, {@link #UNCHANGED}, {@link #COMMITTED} and {@link #UNMET}; size in bytes for {@link #TOO_LARGE}
- * @param index log index of the entry that was executed
- * @param detail size of the value after {@link #WRITTEN}, version of the shard after {@link #UNCHANGED}, the sum after
- *     {@link #COMMITTED}, version of the shard and place of the condition after {@link #UNMET}, otherwise 0
- * @param fingerprint of the write, or {@link Fingerprints#NONE}
+ * @param number the version for {@link #WRITTEN}, {@link #UNCHANGED}, {@link #COMMITTED} and {@link #CONDITION_FAILED};
+ *     the size in bytes for {@link #VALUE_TOO_LARGE}
+ * @param index the log index of the entry that executed the write
+ * @param detail the value size for {@link #WRITTEN}, the shard version for {@link #UNCHANGED}, the result of the last
+ *     increment for {@link #COMMITTED}, the shard version combined with the condition's index for
+ *     {@link #CONDITION_FAILED}, otherwise 0
+ * @param fingerprint the fingerprint of the write, or {@link Fingerprints#NONE}
  */
 record CachedResult(int kind, long number, long index, long detail, int fingerprint) {
-    /** The codes are in session rows on disk: never reuse one. */
+    /** The result codes are stored in session rows on disk, so a code must never be reused. */
     static final int WRITTEN = 1;
 
     static final int UNCHANGED = 2;
@@ -26,7 +29,10 @@ record CachedResult(int kind, long number, long index, long detail, int fingerpr
     static final int OVERFLOW = 7;
     static final int TOUCHES_TOO_MUCH = 8;
 
-    /** The places that a condition may have; it is in session rows on disk, too. */
+    /**
+     * The number of possible condition indexes. It is the multiplier that packs the shard version and a condition index
+     * into one number, so it is part of the on-disk session format.
+     */
     private static final int PLACES = 1024;
 
     CachedResult(int kind, long number, long index) {

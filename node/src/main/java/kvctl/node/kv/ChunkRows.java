@@ -9,12 +9,15 @@ import kvctl.protocol.KeyEvent;
 import kvctl.protocol.ProtocolException;
 
 /**
- * The bytes in a chunk behind its CRC32C: records of a kind (1), a key without its shard and, if there is one, a row, each
- * with its length as a varint before it. Rows travel as they are stored, with their own CRC32C; the receiver puts the
- * shard before the keys, so a chunk can't touch another shard.
+ * Encodes and decodes the payload of a {@link ShardChunk}, which follows its CRC32C. The payload is a sequence of
+ * records. A key or session record consists of the record type (1 byte), the key without its shard prefix and, unless
+ * it was deleted, the row; key and row are each preceded by their length as a varint.
+ *
+ * <p>Rows are sent exactly as they are stored, including their own CRC32C. The receiver adds the shard prefix to the
+ * keys, so a chunk cannot modify another shard.
  */
 final class ChunkRows {
-    /** The codes are in logs on disk: never reuse one. */
+    /** The record type codes are stored in logs on disk, so a code must never be reused. */
     private static final int KEY = 1;
 
     private static final int NO_KEY = 2;
@@ -24,22 +27,28 @@ final class ChunkRows {
     private static final int TIME = 6;
     private static final int UPGRADED = 7;
 
-    /** Bytes of the latest events that go along with a shard. */
+    /** The maximum size of the recent watch events that migrate with a shard. */
     private static final int EVENTS_BYTES = 256 << 10;
 
-    /** Takes what is in a chunk; {@code plainKey} is without the shard, a null {@code row} means that there is none. */
+    /**
+     * Receives the decoded records of a chunk. A {@code plainKey} has no shard prefix, and a null {@code row} means
+     * that the row was deleted.
+     */
     interface Taker {
         void key(byte[] plainKey, byte[] row);
 
         void session(byte[] plainKey, byte[] row);
 
-        /** Everything else that the source knew of the shard. */
+        /** Receives the shard's counters: its version, key count, size, session count and session floor. */
         void counts(BytesReader counts) throws ProtocolException;
 
-        /** The time of a shard that has one, and its latest events; they follow the counts. */
+        /**
+         * Receives the shard clock and the recent watch events of a shard that uses its clock. This record follows the
+         * counters.
+         */
         void time(long timeMs, RecentEvents.Tail events);
 
-        /** Receives the version floor of an upgraded shard; it follows the counts. */
+        /** Receives the version floor of an upgraded shard. This record follows the counters. */
         void upgraded(long versionFloor);
     }
 
@@ -88,7 +97,11 @@ final class ChunkRows {
         }
     }
 
-    /** @throws ProtocolException if these are not such records */
+    /**
+     * Decodes the payload of a chunk and passes each record to the visitor.
+     *
+     * @throws ProtocolException if the payload is malformed
+     */
     static void read(byte[] rows, Taker taker) throws ProtocolException {
         BytesReader in = new BytesReader(rows, ShardChunk.CRC_BYTES, rows.length);
         while (in.remaining() > 0) {

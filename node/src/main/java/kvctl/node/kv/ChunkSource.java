@@ -6,13 +6,13 @@ import kvctl.protocol.BytesWriter;
 import kvctl.storage.Tables;
 
 /**
- * Reads a shard that is being copied, a chunk at a time: its rows in key order, then what was written since, change by
- * change (HAZARDS G6, G14).
+ * Reads a migrating shard in chunks: first its rows in key order, then the rows that were modified in the meantime, in
+ * change log order (HAZARDS G6, G14).
  *
- * <p>Chunks may come from any replicas that applied the copy, also from one that is behind the one before. A row that is
- * older than what the target has, or that missed a write, is put right by a later chunk: its last change comes after it,
- * and is read from a state that has it. And no chunk is the last one before the replica it comes from applied the freeze
- * and has nothing more to give.
+ * <p>Each chunk may come from any replica that has applied the COPY command, even one that lags behind the replica that
+ * supplied the previous chunk. A row that is older than the target's copy, or that missed a write, is corrected by a
+ * later chunk, because the row's last change is copied afterwards and is read from a state that includes it. A chunk is
+ * marked as the last one only if its replica has applied the FREEZE command and has nothing left to send.
  */
 final class ChunkSource {
     private final Tables.Table kv;
@@ -27,7 +27,7 @@ final class ChunkSource {
         this.rows = rows;
     }
 
-    /** All of a shard that nobody owned. */
+    /** Returns the single, final chunk of a shard that had no previous owner and is therefore empty. */
     static ShardChunk empty(int shardId, long number) {
         BytesWriter rows = new BytesWriter();
         rows.u32(0);
@@ -35,13 +35,18 @@ final class ChunkSource {
         return new ShardChunk(shardId, number, Cursor.START, Cursor.END, rows.toBytes(), true, 0, 0, 0).sealed();
     }
 
-    /** @param before what {@code from} was read from */
+    /**
+     * Reads the chunk that starts at the cursor {@code from}.
+     *
+     * @param before the encoded form of {@code from}
+     */
     ShardChunk read(Shard shard, Cursor from, byte[] before, int maxBytes) {
         BytesWriter out = new BytesWriter();
         out.u32(0);
         Cursor at = from;
         if (at.phase() != Cursor.Phase.CHANGES) {
-            // What this state has in it needs no copying again, unless an earlier chunk was read from an older one.
+            // Changes that this replica has already applied need not be copied again, unless an earlier chunk was read
+            // from an older state.
             at = at.behind(Math.min(at.change(), shard.changes));
         }
         if (at.phase() == Cursor.Phase.KEYS) {
@@ -129,7 +134,10 @@ final class ChunkSource {
         return at.behind(taken);
     }
 
-    /** Takes back what was written since {@code start} if the chunk gets too large by it and holds something else. */
+    /**
+     * Removes the record written at {@code start} and returns true if that record makes the chunk exceed
+     * {@code maxBytes}. The first record of a chunk is never removed.
+     */
     private static boolean isTooMuch(BytesWriter out, int start, int maxBytes) {
         boolean tooMuch = start > ShardChunk.CRC_BYTES && out.size() > maxBytes;
         if (tooMuch) {

@@ -5,24 +5,25 @@ import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;
 
 /**
- * How far a shard is copied. Its bytes go through the receiving group's state, which only compares them: phase (1),
- * change number (varint), copied bytes (varint), position (the rest).
+ * The progress of copying a shard to another group. The target group stores the encoded cursor in its replicated state
+ * and only compares it for equality. Encoding: phase (1 byte), change number (varint), copied bytes (varint), position
+ * (remaining bytes).
  *
- * @param change while rows are copied: every row so far was read from a state that had at least this change in it;
- *     afterwards: the last change that is copied
- * @param copiedBytes of keys and values
- * @param position least key, without the shard, that is not copied yet; empty in the last phase
+ * @param changeNumber while rows are being copied, a change that was included in every state from which rows have been
+ *     read so far; afterwards, the last change that has been copied
+ * @param copiedBytes the size of the keys and values copied so far
+ * @param position the smallest key, without its shard prefix, that has not been copied yet; empty in the last phase
  */
 record Cursor(Phase phase, long change, long copiedBytes, byte[] position) {
     private static final byte[] NOTHING = new byte[0];
 
-    /** Bytes of the cursor before the first chunk. */
+    /** The encoded cursor from which the first chunk is read. */
     static final byte[] START = NOTHING;
 
-    /** Bytes of a cursor behind a shard without changes. */
+    /** The encoded cursor after all rows of a shard whose change log is empty. */
     static final byte[] END = new Cursor(Phase.CHANGES, 0, 0, NOTHING).toBytes();
 
-    /** The order is in cursors on disk: never change it. */
+    /** The phases of copying a shard. The ordinals are stored in cursors on disk, so the order must never change. */
     enum Phase {
         KEYS,
         SESSIONS,
@@ -33,7 +34,7 @@ record Cursor(Phase phase, long change, long copiedBytes, byte[] position) {
         return new Cursor(phase, change, newCopiedBytes, newPosition);
     }
 
-    /** The beginning of a later phase. */
+    /** Returns a cursor at the start of a later phase. */
     Cursor in(Phase later, long newCopiedBytes) {
         return new Cursor(later, change, newCopiedBytes, NOTHING);
     }
@@ -51,7 +52,11 @@ record Cursor(Phase phase, long change, long copiedBytes, byte[] position) {
         return out.toBytes();
     }
 
-    /** @throws ProtocolException if this version never wrote such a cursor */
+    /**
+     * Decodes a migration cursor. An empty array denotes the start of the shard.
+     *
+     * @throws ProtocolException if the bytes are not a cursor that this release could have written
+     */
     static Cursor read(byte[] bytes) throws ProtocolException {
         if (bytes.length == 0) {
             return new Cursor(Phase.KEYS, Long.MAX_VALUE, 0, NOTHING);

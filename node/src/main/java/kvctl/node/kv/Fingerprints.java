@@ -10,12 +10,12 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Txn;
 
 /**
- * Tells a retry from a different write that reuses its request id. A fingerprint is a 32-bit hash of everything in a command that a
- * retry repeats, so it excludes the request id and the leader's time stamp. Fingerprints are stored in session rows: the hash
- * function and its input must never change.
+ * Computes write fingerprints, which distinguish a retry from a different write that reuses the same request id. A
+ * fingerprint is a 32-bit hash of everything in a command that a retry repeats, so it excludes the request id and the
+ * leader's timestamp. Fingerprints are stored in session rows, so the hash function and its input must never change.
  */
 final class Fingerprints {
-    /** Marks a result that was stored before its shard was upgraded. */
+    /** The fingerprint of a result that was stored before its shard was upgraded to record fingerprints. */
     static final int NONE = 0;
 
     private Fingerprints() {}
@@ -50,7 +50,10 @@ final class Fingerprints {
         return earlier.fingerprint() == NONE ? couldProduce(command, earlier) : earlier.fingerprint() == of(command);
     }
 
-    /** Compares what a result without a fingerprint reveals: the kind of command, and the size of a value that was put. */
+    /**
+     * Returns whether the command could have produced a result that has no fingerprint. Only the kind of command and,
+     * for a put, the value size can be compared.
+     */
     private static boolean couldProduce(DeduplicatedCommand command, CachedResult result) {
         Request.Write write = command instanceof WriteCommand wrapped ? wrapped.write() : null;
         boolean isTxn = command instanceof TxnCommand;

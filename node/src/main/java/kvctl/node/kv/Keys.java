@@ -11,18 +11,21 @@ import kvctl.raft.Invariant;
 import kvctl.storage.Tables;
 
 /**
- * The one way by which the row of a key changes. It keeps in step with the row: the counts of its shard, the table of ends, and the
- * events for those who watch. All keys here have their shard before them.
+ * The table of key-value rows, and the only code that modifies them. It keeps the shard's counters, the expiry index
+ * and the watch events consistent with the rows. All keys passed to this class include the shard prefix.
  *
- * <p>A key is gone once its shard's time has reached its end. Its row is deleted then or later, a bounded number with each entry
- * (HAZARDS T3). To find them, the table of ends has an empty row for each: its key is shard (2), end (8), key.
+ * <p>A key is expired as soon as the shard clock reaches its expiry time. Its row is deleted then or later, because
+ * each log entry deletes only a bounded number of rows (HAZARDS T3). To find those rows, the expiry index (the table
+ * {@code ends}) has an empty row for each key with a TTL, keyed by shard (2 bytes), expiry time (8 bytes) and key.
  */
 final class Keys {
     private static final int END_AT = Shard.KEY_BYTES;
     private static final int KEY_AT = END_AT + Long.BYTES;
     private static final byte[] NOTHING = new byte[0];
 
-    /** One entry stops deleting ended keys at so many bytes, since it has to read them. */
+    /**
+     * A log entry stops deleting expired keys after this many bytes, because it has to read each row that it deletes.
+     */
     private static final int SWEEP_BYTES = 4 << 20;
 
     private final Tables.Table kv;
@@ -31,7 +34,10 @@ final class Keys {
     private final MigrationChangeLog changes;
     private final RecentEvents events;
 
-    /** Bytes of all rows that were read so far. A small entry that reads a large row may write one, too. */
+    /**
+     * The total size of all rows read so far. It is used to limit batches, because a small log entry that reads a large
+     * row may also rewrite it.
+     */
     long readBytes;
 
     Keys(Tables tables, KvRows rows, MigrationChangeLog changes, RecentEvents events) {
@@ -42,13 +48,16 @@ final class Keys {
         this.events = events;
     }
 
-    /** The row of a key; null if there is none, or if the key has ended. */
+    /** Returns the row of a key, or null if the key does not exist or has expired. */
     byte[] read(Shard shard, byte[] key) {
         byte[] row = stored(key);
         return KvRows.endMs(row) <= shard.timeMs ? null : row;
     }
 
-    /** As {@link #read}, for one who may write the key next: the row of an ended key is deleted first. */
+    /**
+     * Returns the row of a key like {@link #read}, for a caller that may write the key next. If the key has expired,
+     * its row is deleted first.
+     */
     byte[] readToWrite(Shard shard, byte[] key) {
         byte[] row = stored(key);
         if (KvRows.endMs(row) > shard.timeMs) {
@@ -64,7 +73,10 @@ final class Keys {
         return row == null ? null : rows.checked(key, row);
     }
 
-    /** Writes a value without an end under the next version. Unless keys end in the shard, it need not read what it replaces. */
+    /**
+     * Writes a value without a TTL under the shard's next version. The old row is read only if the shard may contain
+     * keys with a TTL.
+     */
     void put(Shard shard, byte[] key, byte[] value) {
         if (shard.hasEnds()) {
             byte[] old = readToWrite(shard, key);
@@ -77,9 +89,9 @@ final class Keys {
     }
 
     /**
-     * Writes a value under the version that the shard has.
+     * Writes a value under the shard's current version.
      *
-     * @param old as {@link #readToWrite} told it
+     * @param old the previous row, as returned by {@link #readForUpdate}
      */
     void replace(Shard shard, byte[] key, byte[] old, byte[] value, long endMs) {
         moveEnd(shard, key, KvRows.endMs(old), endMs);
@@ -94,7 +106,7 @@ final class Keys {
         events.add(shard, KeyEvent.Kind.PUT, key, row, KvRows.valueAt(row), shard.version);
     }
 
-    /** Deletes a row under the version that the shard has. */
+    /** Deletes a row and records the deletion under the shard's current version. */
     void delete(Shard shard, byte[] key, byte[] old) {
         delete(shard, key, old, KeyEvent.Kind.DELETE);
     }
@@ -106,12 +118,15 @@ final class Keys {
         events.add(shard, why, key, NOTHING, 0, shard.version);
     }
 
-    /** Tells those who watch of an event that changes no row here. */
+    /** Publishes an event to watchers without modifying any row. */
     void tell(Shard shard, KeyEvent event) {
         events.add(shard, event.kind(), Shard.rowKey(shard.id, event.key()), event.value(), 0, event.version());
     }
 
-    /** Restores the keys of a backup that do not exist. Each is written like a put: it takes a new version and produces an event. */
+    /**
+     * Restores those keys from a backup that do not exist in the shard. Each is written like a put: it gets a new
+     * version and produces a watch event.
+     */
     CachedResult restore(Shard shard, RestoreCommand restore, long index) {
         if (restore.version() > shard.version) {
             shard.jumpToVersion(restore.version());
@@ -143,13 +158,19 @@ final class Keys {
         count(shard, key, row.length, 1);
     }
 
-    /** Returns whether the key is stored with this version. An expired key counts until its deletion, which produces an event. */
+    /**
+     * Returns whether the key is stored with this version. An expired key still counts until its row is deleted, which
+     * produces a watch event.
+     */
     boolean hasVersion(Shard shard, byte[] key, long version) {
         byte[] row = stored(key);
         return row != null && shard.versionOf(row) == version;
     }
 
-    /** Stores a row that comes from another group, which sends the counts later; null: there is none any more. */
+    /**
+     * Stores a row that was migrated from another group, or deletes it if {@code row} is null. The shard's counters are
+     * not updated, because they arrive with the last chunk.
+     */
     void take(Shard shard, byte[] key, byte[] row) {
         moveEnd(shard, key, shard.hasEnds() ? KvRows.endMs(stored(key)) : KvRows.NEVER, KvRows.endMs(row));
         if (row == null) {
@@ -159,7 +180,11 @@ final class Keys {
         }
     }
 
-    /** @param rowBytes -1 if there is no row */
+    /**
+     * Adds a row to the shard's key count and size ({@code sign} is 1), or subtracts it ({@code sign} is -1).
+     *
+     * @param rowBytes the size of the row, or -1 if there is no row
+     */
     private static void count(Shard shard, byte[] key, int rowBytes, int times) {
         if (rowBytes >= 0) {
             shard.keys += times;
@@ -190,13 +215,17 @@ final class Keys {
                 .array();
     }
 
-    /** Deletes the rows of the keys that ended first, and finds the next end. */
+    /**
+     * Deletes the rows of up to {@code maxRows} expired keys, earliest expiry first, and updates the shard's next
+     * expiry time.
+     */
     void sweep(Shard shard, int mostRows) {
         if (!shard.hasEnds()) {
             return;
         }
         List<byte[]> first = new ArrayList<>();
-        // A scan from the first key of that end would pass all the rows of it that were just deleted (HAZARDS T3).
+        // Resume where the last sweep stopped. A scan from the first key with that expiry time would have to skip all
+        // the rows that were just deleted (HAZARDS T3).
         byte[] from = shard.nextEndKey != null ? shard.nextEndKey : endKey(shard.key(), shard.nextEndMs);
         ends.scan(from, (endKey, row) -> {
             if (!shard.owns(endKey)) {

@@ -30,23 +30,29 @@ import kvctl.raft.StateMachine;
 import kvctl.storage.Tables;
 
 /**
- * The keys of one group's shards.
+ * The replicated key-value state machine of one Raft group. It holds the keys of the shards that the group owns.
  *
- * <p>A write takes effect once per (shard, session, seq), however often it stands in the log; its repeats get the first
- * try's reply (HAZARDS E1, E2, E8). That is decided here, when an entry is applied, and nowhere else. Every effective
- * write takes the next version of its shard, a delete too, so that a version never names two states of a key.
+ * <p>A write takes effect once per (shard, session, seq), however often it appears in the log, and retries get the
+ * response of the first attempt (HAZARDS E1, E2, E8). Deduplication happens only here, when an entry is applied. Every
+ * write that takes effect, including a delete, gets the next version of its shard, so a version never identifies two
+ * different states of a key.
  *
- * <p>Replies are {@link Response.Written}, {@link Response.Unchanged} (a cas or delete that found another version or
- * no key) or {@link Response.Refused}: WRONG_GROUP if the group does not serve the shard at that entry, without any
- * effect (HAZARDS G4), BAD_REQUEST for an append beyond {@link Limits#VALUE_MAX_BYTES} or a reused request id,
- * SESSION_EXPIRED for a write whose earlier tries are forgotten (HAZARDS E4). A damaged row or an unreadable command
- * throws, which stops the node.
+ * <p>A write results in {@link Response.Written}, {@link Response.Unchanged} (a CAS or delete that found a different
+ * version or no key) or {@link Response.Refused}. The rejection codes are WRONG_GROUP if the group does not serve the
+ * shard at that entry, in which case the write has no effect at all (HAZARDS G4); BAD_REQUEST for an append that would
+ * exceed {@link Limits#VALUE_MAX_BYTES} or for a reused request id; and SESSION_EXPIRED if the results of earlier
+ * attempts have been evicted (HAZARDS E4). A corrupt row or an undecodable command throws an exception, which stops the
+ * node.
  *
- * <p>Keys end by the time of their shard, which only the stamps of entries move on (HAZARDS T1). The node's clock is used for what
- * is outside the replicated state: the next stamp, and the time left that clients are told.
+ * <p>Keys expire according to their shard's clock, which only the timestamps in log entries advance (HAZARDS T1). The
+ * node's clock is used only outside the replicated state: for the next timestamp, and for the remaining TTL that is
+ * reported to clients.
  */
 public final class KvMachine implements StateMachine {
-    /** Sessions that a shard keeps; the same on all replicas, for ever (HAZARDS R15). */
+    /**
+     * The maximum number of sessions per shard. It must be the same on all replicas and must never change (HAZARDS
+     * R15).
+     */
     public static final int SESSIONS_PER_SHARD = 100_000;
 
     private static final String[] TABLES = {"kv", "sessions", "shards", "changes", "touched", "ends"};
@@ -57,7 +63,10 @@ public final class KvMachine implements StateMachine {
             "This request id was already used for another write, so nothing was written. Use a new id, or none.",
             0);
 
-    /** A batch ends when it has read so much: what it writes stays in memory until then (HAZARDS A1). */
+    /**
+     * A batch ends once it has read this many bytes, because everything that it writes stays in memory until it ends
+     * (HAZARDS A1).
+     */
     private static final int BATCH_READ_BYTES = 4 << 20;
 
     private final int groupId;
@@ -77,23 +86,30 @@ public final class KvMachine implements StateMachine {
     private long lastAppliedTerm;
     private long moveSteps;
 
-    /** The tables that are in memory; an installed snapshot makes others. */
+    /**
+     * The generation of the tables from which the in-memory state was loaded. Installing a snapshot starts a new
+     * generation.
+     */
     private long loadedGeneration = -1;
 
     /**
-     * Opens a group's machine on its tables.
+     * Opens the state machine of a group on its tables.
      *
-     * @param firstShards shards that the group owns from the beginning, in configuration 1; all replicas pass the same.
-     *     Of no more effect once something was applied
-     * @param events of all groups of the node
-     * @param nowMs the clock that the replicas are given
+     * @param initialShards the shards that the group owns in configuration 1. All replicas must pass the same set. It
+     *     is ignored once an entry has been applied.
+     * @param events the watch event buffer that all groups of the node share
+     * @param nowMs the node's clock, the same one that the Raft replicas use
      */
     public KvMachine(
             int groupId, Tables tables, SortedSet<Integer> firstShards, RecentEvents events, LongSupplier nowMs) {
         this(groupId, tables, firstShards, events, nowMs, SESSIONS_PER_SHARD);
     }
 
-    /** @param sessionsPerShard at least 1, for tests of a full table */
+    /**
+     * Opens the state machine with a custom session limit, for tests of session eviction.
+     *
+     * @param sessionsPerShard the maximum number of sessions per shard, at least 1
+     */
     KvMachine(
             int groupId,
             Tables tables,
@@ -118,50 +134,54 @@ public final class KvMachine implements StateMachine {
     }
 
     /**
-     * The bytes to propose for a request whose key and value are within the {@link Limits}.
+     * Encodes a write request as a log command. The key and value must be within the {@link Limits}.
      *
-     * @param shardId shard of the key
-     * @throws IllegalArgumentException with a line for the user if its tag makes no sense; nothing was proposed
+     * @param shardId the shard of the key
+     * @throws IllegalArgumentException with a message for the user if the request id is invalid; nothing has been
+     *     proposed
      */
     public static byte[] command(Request.Write write, int shardId) {
         return WriteCommand.encode(write, shardId);
     }
 
     /**
-     * The entry after which a shard's changes are noted, so that it can be copied: SERVING under a lower number becomes
-     * COPYING.
+     * Encodes the COPY command, after which the shard's changes are recorded so that it can be copied. A shard that is
+     * SERVING under a lower configuration number becomes COPYING.
      *
-     * @param number of the configuration that moves the shard
+     * @param configNumber the number of the configuration that moves the shard
      */
     public static byte[] copy(int shardId, long number, int toGroupId) {
         return new MoveCommand(MoveCommand.Op.COPY, shardId, number, toGroupId, null).encode();
     }
 
-    /** The entry after which the group serves the shard no more: COPYING under this number becomes FROZEN (HAZARDS G5). */
+    /**
+     * Encodes the FREEZE command, after which the group no longer serves the shard. A shard that is COPYING under this
+     * configuration number becomes FROZEN (HAZARDS G5).
+     */
     public static byte[] freeze(int shardId, long number) {
         return new MoveCommand(MoveCommand.Op.FREEZE, shardId, number, 0, null).encode();
     }
 
     /**
-     * The entry that takes a chunk in, if it begins where the last one ended (HAZARDS G8); after the last one the shard is
-     * SERVING.
+     * Encodes the INSTALL command, which stores a chunk provided that it starts where the previous chunk ended (HAZARDS
+     * G8). After the last chunk, the shard is SERVING.
      *
-     * @param fromGroupId group it comes from, 0 if nobody owned the shard
+     * @param fromGroupId the source group, or 0 if the shard had no owner
      */
     public static byte[] install(ShardChunk chunk, int fromGroupId) {
         return new MoveCommand(MoveCommand.Op.INSTALL, chunk.shardId(), chunk.number(), fromGroupId, chunk).encode();
     }
 
     /**
-     * The entry that deletes some 2,000 rows of a shard that is FROZEN under this number; after the last ones it is GONE.
-     * Its reply is BUSY if there is more to delete: propose it again. Only once the other group serves the shard for
-     * certain (HAZARDS G9).
+     * Encodes the DROP command, which deletes up to 2,000 rows of a shard that is FROZEN under this configuration
+     * number. Once all rows are deleted, the shard is GONE. If rows remain, the response is BUSY and the command must
+     * be proposed again. It may be proposed only when the target group is known to serve the shard (HAZARDS G9).
      */
     public static byte[] drop(int shardId, long number) {
         return new MoveCommand(MoveCommand.Op.DROP, shardId, number, 0, null).encode();
     }
 
-    /** Takes everything that is in memory from the tables, if they were replaced. */
+    /** Reloads all in-memory state from the tables if they have been replaced, for example by a snapshot. */
     private void loadIfReplaced() {
         if (loadedGeneration == tables.generation()) {
             return;
@@ -255,7 +275,10 @@ public final class KvMachine implements StateMachine {
         return new Response.Ok();
     }
 
-    /** A leader that counted on from its own stamps would lose the time that each of them takes to be committed. */
+    /**
+     * Advances the shard clock to the timestamp of a log entry. A leader does not resynchronize with its own
+     * timestamps, because it would lose the time that each of them takes to commit.
+     */
     private void advance(Shard shard, long stampMs) {
         shard.timeMs = Math.max(shard.timeMs, stampMs);
         if (shard.stampedTerm != lastAppliedTerm) {
@@ -267,7 +290,9 @@ public final class KvMachine implements StateMachine {
         Request.Tag tag = command.tag();
         Shard shard = shards.find(command.shardId());
         if (!shard.serves()) {
-            return wrongGroup(shard); // Before the sessions are asked: it must leave no trace (HAZARDS E2, G4).
+            // This check precedes the session lookup, because a write to the wrong group must not be recorded in a
+            // session (HAZARDS E2, G4).
+            return wrongGroup(shard);
         }
         boolean isNamed = tag.isNamed();
         tag = sessions.known(shard, tag);
@@ -332,7 +357,8 @@ public final class KvMachine implements StateMachine {
             advance(shard, command.stampMs());
         }
         if (shard.nextEndMs <= shard.timeMs) {
-            keys.sweep(shard, command.keys().size() + 1); // So rows go at least as fast as they come.
+            // This rate deletes expired rows at least as fast as new ones are written.
+            keys.sweep(shard, command.keys().size() + 1);
         }
         return command instanceof TxnCommand txn
                 ? new TxnExecutor(keys, shard, index).run(txn.txn())
@@ -370,10 +396,11 @@ public final class KvMachine implements StateMachine {
     }
 
     /**
-     * Reads what is asked of one key in the state as it is now; whether a client may be told is the caller's to know (HAZARDS C4).
+     * Reads one key from the currently applied state. The caller must ensure that this state is recent enough to be
+     * returned to a client (HAZARDS C4).
      *
-     * @return {@link Response.Value}, {@link Response.NotFound}, or {@link Response.Refused} with WRONG_GROUP if the
-     *     shard is not served here (HAZARDS G5)
+     * @return {@link Response.Value}, {@link Response.NotFound}, or {@link Response.Refused} with WRONG_GROUP if this
+     *     group does not serve the shard (HAZARDS G5)
      */
     public Response get(int shardId, Request.Get asked) {
         loadIfReplaced();
@@ -391,11 +418,12 @@ public final class KvMachine implements StateMachine {
     }
 
     /**
-     * Reads one page of a shard: at most {@link Limits#PAGE_ROWS_MAX} rows, ended by the row that passes
-     * {@link Limits#PAGE_BYTES}. The next page begins right after the last key of this one.
+     * Reads one page of a shard. A page has at most {@link Limits#PAGE_ROWS_MAX} rows and ends with the row that
+     * reaches {@link Limits#PAGE_BYTES}. The next page starts right after the last key of this one.
      *
-     * @return {@link Response.Page}; {@link Response.Counted} with the key to go on from if only ended keys were met; or
-     *     {@link Response.Refused} if the limit is below 1 or, with WRONG_GROUP, if the shard is not served here (HAZARDS G5)
+     * @return {@link Response.Page}; {@link Response.Counted} with the key to continue from if only expired keys were
+     *     found; or {@link Response.Refused} if the limit is below 1 or, with WRONG_GROUP, if this group does not serve
+     *     the shard (HAZARDS G5)
      */
     public Response scan(Request.Scan scan) {
         loadIfReplaced();
@@ -409,7 +437,7 @@ public final class KvMachine implements StateMachine {
         }
         shard.reads++;
         PageReader page = read(shard, scan, Math.min(scan.limit(), Limits.PAGE_ROWS_MAX), false);
-        return page.hasMore() && page.count == 0 // Clients go on behind the last row of a page, so this can't be one.
+        return page.hasMore() && page.count == 0 // Clients continue after the last row of a page, so an unfinished scan without rows cannot be returned as a page.
                 ? new Response.Counted(0, page.next, shard.version, groupId, lastApplied)
                 : new Response.Page(page.found, page.hasMore(), shard.version, groupId, lastApplied);
     }
@@ -425,10 +453,12 @@ public final class KvMachine implements StateMachine {
     }
 
     /**
-     * Counts the rows that {@link #scan} would find, whatever its limit. All of a shard are known; of others one piece is
-     * counted, so that it takes no longer than a page does.
+     * Counts the rows that {@link #scan} would find, ignoring the scan's limit. The count for a whole shard is known
+     * without scanning. For a key range, each call counts at most one page, so that it takes no longer than reading a
+     * page.
      *
-     * @return {@link Response.Counted}, or {@link Response.Refused} as above
+     * @return {@link Response.Counted}, or {@link Response.Refused} with WRONG_GROUP if this group does not serve the
+     *     shard
      */
     public Response count(Request.Scan scan) {
         loadIfReplaced();
@@ -445,10 +475,12 @@ public final class KvMachine implements StateMachine {
     }
 
     /**
-     * The next events of a watch, which may be none. A shard that has left still gives those that it has.
+     * Returns the next events of a watch, which may be none. For a shard that has migrated away, the events that are
+     * still buffered here are returned.
      *
-     * @param afterVersion in place of the watch's own
-     * @return {@link Response.Events}, or {@link Response.Refused}: CONFLICT if some are gone, WRONG_GROUP if the next are elsewhere
+     * @param afterVersion the version after which to read; overrides the version in the watch request
+     * @return {@link Response.Events}, or {@link Response.Refused} with CONFLICT if some of the events have been
+     *     discarded, or with WRONG_GROUP if the next events are in another group
      */
     public Response events(Request.Watch watch, long afterVersion) {
         loadIfReplaced();
@@ -466,13 +498,16 @@ public final class KvMachine implements StateMachine {
         return shard.events.answer(watch, after, groupId, lastApplied);
     }
 
-    /** The times of the shards as this replica counts them. */
+    /** Returns the shard clocks at the current moment, as this replica estimates them. */
     public ShardClocks clocks() {
         loadIfReplaced();
         return new ShardClocks(shards, keys, lastAppliedTerm, nowMs.getAsLong());
     }
 
-    /** A shard as it is now, to be read later; null if it is not served here. Not inside {@link #apply}. */
+    /**
+     * Opens a point-in-time view of a shard that can be read later, or returns null if this group does not serve the
+     * shard. Must not be called during {@link #apply}.
+     */
     public ShardView view(int shardId) {
         loadIfReplaced();
         Shard shard = shards.find(shardId);
@@ -481,13 +516,16 @@ public final class KvMachine implements StateMachine {
                 : null;
     }
 
-    /** The shard as this replica has it; GONE with number 0 if it was never here. */
+    /**
+     * Returns the state of a shard on this replica. A shard that this group never owned is GONE with configuration
+     * number 0.
+     */
     public ShardState shard(int shardId) {
         loadIfReplaced();
         return shards.find(shardId).state();
     }
 
-    /** All shards that are not GONE, in order. */
+    /** Returns the states of all shards that are not GONE, ordered by shard id. */
     public List<ShardState> shards() {
         loadIfReplaced();
         return shards.all().stream()
@@ -496,22 +534,25 @@ public final class KvMachine implements StateMachine {
                 .toList();
     }
 
-    /** Grows whenever the status of a shard may have changed; counts from when the machine was opened. */
+    /**
+     * Returns a counter that increases whenever the status of a shard may have changed. It restarts when the state
+     * machine is opened.
+     */
     public long moveSteps() {
         loadIfReplaced();
         return moveSteps;
     }
 
-    /** Whether the shard is read and written here, as of the last applied entry. */
+    /** Returns whether this group serves reads and writes for the shard, as of the last applied entry. */
     public boolean serves(int shardId) {
         loadIfReplaced();
         return shards.find(shardId).serves();
     }
 
     /**
-     * Whether a write will take effect if it is proposed now, so that the leader may vouch for it alone. False if that
-     * depends on what is there, if the shard may be frozen before, if the session is forgotten, or if the request id may
-     * belong to another write.
+     * Returns whether a write is certain to take effect if it is proposed now, so that the leader may acknowledge it
+     * before it is replicated. The result is false if the outcome depends on the stored data, if the shard may be
+     * frozen first, if the session has expired, or if the request id may belong to another write.
      */
     public boolean isSure(Request.Write write, int shardId) {
         loadIfReplaced();
@@ -525,7 +566,8 @@ public final class KvMachine implements StateMachine {
         if (write.op() == Op.APPEND) {
             byte[] old = kv.get(Shard.rowKey(shardId, write.key()));
             int sizeBytes = write.value().length + (old == null ? 0 : old.length);
-            return sizeBytes < Limits.VALUE_MAX_BYTES / 2; // There may be others on their way.
+            // Leave a margin, because other appends to this key may be in flight.
+            return sizeBytes < Limits.VALUE_MAX_BYTES / 2;
         }
         return write.op() == Op.PUT || write.op() == Op.DELETE && write.expectedVersion() == 0;
     }
@@ -560,14 +602,15 @@ public final class KvMachine implements StateMachine {
     }
 
     /**
-     * The next piece of a shard that is on its way; not inside {@link #apply}. Any replica may be asked, each time
-     * another one: a chunk is right for its cursor whatever state it is read from.
+     * Reads the next chunk of a shard that is migrating away. Must not be called during {@link #apply}. Each chunk may
+     * be read from a different replica, because a chunk is valid for its cursor regardless of the state from which it
+     * is read.
      *
-     * @param number of the configuration that moves the shard
-     * @param cursor where the target is; empty: at the beginning
-     * @param maxBytes most bytes of rows, except that one row that is larger goes alone
-     * @return null if this replica did not apply the copy under that number yet, or if the shard is being dropped or gone,
-     *     or if the cursor is of another version
+     * @param configNumber the number of the configuration that moves the shard
+     * @param cursor the target group's position; empty for the start of the shard
+     * @param maxBytes the maximum size of the rows; a single larger row is sent in a chunk of its own
+     * @return the chunk, or null if this replica has not yet applied the COPY command for that configuration, if the
+     *     shard is being dropped or has been dropped, or if the cursor comes from an incompatible release
      */
     public ShardChunk chunk(int shardId, long number, byte[] cursor, int maxBytes) {
         loadIfReplaced();
@@ -583,12 +626,15 @@ public final class KvMachine implements StateMachine {
         }
     }
 
-    /** All of a shard that nobody owned, in one piece. */
+    /** Returns the single, final chunk of a shard that had no previous owner and is therefore empty. */
     public static ShardChunk emptyChunk(int shardId, long number) {
         return ChunkSource.empty(shardId, number);
     }
 
-    /** Whether all rows were copied before a cursor, and what comes after it are changes. */
+    /**
+     * Returns whether a migration cursor is in the catch-up phase, in which all rows have been copied and only logged
+     * changes remain.
+     */
     public static boolean isAmongChanges(byte[] cursor) {
         try {
             return Cursor.read(cursor).phase() == Cursor.Phase.CHANGES;
@@ -597,13 +643,16 @@ public final class KvMachine implements StateMachine {
         }
     }
 
-    /** Version that the last effective write in a shard took; moves with the shard and never goes back. */
+    /**
+     * Returns the version of the last write that took effect in a shard. This counter migrates with the shard and never
+     * decreases.
+     */
     public long version(int shardId) {
         loadIfReplaced();
         return shards.find(shardId).version;
     }
 
-    /** Keys in all shards that the group serves. */
+    /** Returns the number of keys in all shards that the group serves. */
     public long keys() {
         loadIfReplaced();
         return shards.all().stream()
@@ -612,21 +661,22 @@ public final class KvMachine implements StateMachine {
                 .sum();
     }
 
-    /** Keys in one shard. */
+    /** Returns the number of keys in one shard. */
     public long keys(int shardId) {
         loadIfReplaced();
         return shards.find(shardId).keys;
     }
 
-    /** Bytes of keys and values in one shard. */
+    /** Returns the total size of the keys and values in one shard, in bytes. */
     public long bytes(int shardId) {
         loadIfReplaced();
         return shards.find(shardId).bytes;
     }
 
     /**
-     * A hash of every row: keys, versions, sessions and counters. Equal on all replicas that applied the same entries
-     * (HAZARDS R15). Reads everything, so it is for tests and comparisons, not for each turn.
+     * Computes a hash of every row: keys, versions, sessions and counters. It is equal on all replicas that have
+     * applied the same entries (HAZARDS R15). It reads the entire state, so it is meant for tests and replica
+     * comparisons, not for every event-loop iteration.
      */
     public long stateHash() {
         loadIfReplaced();

@@ -10,11 +10,12 @@ import kvctl.protocol.BytesWriter;
 import kvctl.storage.RowChecksum;
 
 /**
- * Bytes of rows; each is sealed. The row of a key-value pair is seal (4), version (8), value. If the key has an end, the highest bit
- * of the version is set, and the end (8) stands before the value.
+ * Encodes and decodes the rows of the state machine's tables. Every row starts with a checksum. A key-value row
+ * consists of the checksum (4 bytes), the version (8 bytes) and the value. If the key has a TTL, the highest bit of the
+ * version is set and the expiry time (8 bytes) precedes the value.
  */
 final class KvRows {
-    /** The end of a key that has none. */
+    /** The expiry time of a key without a TTL. */
     static final long NEVER = Long.MAX_VALUE;
 
     private static final int HEADER_BYTES = 12;
@@ -26,9 +27,9 @@ final class KvRows {
     private final BytesWriter scratch = new BytesWriter();
 
     /**
-     * A key-value row.
+     * Encodes a key-value row.
      *
-     * @param endMs on the clock of the key's shard, or {@link #NEVER}
+     * @param expiryMs the expiry time on the clock of the key's shard, or {@link #NO_EXPIRY}
      */
     byte[] value(byte[] key, long version, long endMs, byte[] value) {
         int at = endMs == NEVER ? HEADER_BYTES : HEADER_BYTES + Long.BYTES;
@@ -41,17 +42,17 @@ final class KvRows {
         return seal.seal(key, row);
     }
 
-    /** Value of a key-value row, copied. */
+    /** Returns a copy of the value in a key-value row. */
     static byte[] value(byte[] row) {
         return Arrays.copyOfRange(row, valueAt(row), row.length);
     }
 
-    /** The place in a key-value row where its value begins. */
+    /** Returns the offset at which the value starts in a key-value row. */
     static int valueAt(byte[] row) {
         return row[RowChecksum.BYTES] < 0 ? HEADER_BYTES + Long.BYTES : HEADER_BYTES;
     }
 
-    /** The value of a key-value row with more behind it; a null row has an empty one. */
+    /** Returns the value of a key-value row with {@code suffix} appended. A null row counts as an empty value. */
     static byte[] appended(byte[] row, byte[] more) {
         if (row == null) {
             return more;
@@ -61,7 +62,10 @@ final class KvRows {
         return both;
     }
 
-    /** Bytes of key, value and end of a stored key-value row that has so many. */
+    /**
+     * Returns the combined size of the key, value and expiry time of a stored key-value row that is {@code rowBytes}
+     * long.
+     */
     static long sizeBytes(byte[] key, int rowBytes) {
         return (long) key.length - Shard.KEY_BYTES + rowBytes - HEADER_BYTES;
     }
@@ -71,32 +75,38 @@ final class KvRows {
         return row == null ? 0 : Math.max(versionFloor, (long) LONG.get(row, RowChecksum.BYTES) & ~HAS_END);
     }
 
-    /** End of a key-value row; {@link #NEVER} of null. */
+    /** Returns the expiry time of a key-value row, or {@link #NO_EXPIRY} if it has no TTL or the row is null. */
     static long endMs(byte[] row) {
         return row == null || valueAt(row) == HEADER_BYTES ? NEVER : (long) LONG.get(row, HEADER_BYTES);
     }
 
-    /** The time that a client is told to be left of a key that has not ended; 0: it has no end. */
+    /**
+     * Returns the remaining TTL to report to a client for a key that has not expired: at least 1 ms, or 0 if the key
+     * has no TTL.
+     */
     static long ttlMs(byte[] row, long timeMs) {
         return endMs(row) == NEVER ? 0 : Math.max(1, endMs(row) - timeMs);
     }
 
-    /** An empty writer with room for the seal; {@link #sealed(byte[])} ends the row. One row at a time. */
+    /**
+     * Starts a new row and returns a writer in which space for the checksum is reserved. {@link #finishRow(byte[])}
+     * completes the row. The writer is shared, so only one row can be built at a time.
+     */
     BytesWriter begin() {
         scratch.truncate(0);
         scratch.u32(0);
         return scratch;
     }
 
-    /** The row that {@link #begin} began. */
+    /** Completes the row started by {@link #startRow} by filling in its checksum, and returns it. */
     byte[] sealed(byte[] key) {
         return seal.seal(key, scratch.toBytes());
     }
 
     /**
-     * The row itself, if it is sound.
+     * Verifies the checksum of a row and returns the row.
      *
-     * @throws IllegalStateException if it is damaged; that stops the node, so that damage is never served
+     * @throws IllegalStateException if the row is corrupt; this stops the node, so corrupt data is never served
      */
     byte[] checked(byte[] key, byte[] row) {
         if (!seal.isSound(key, row)) {
@@ -106,7 +116,7 @@ final class KvRows {
         return row;
     }
 
-    /** What is in a row that {@link #begin} began. */
+    /** Verifies a row that was built with {@link #startRow} and returns a reader for its contents. */
     BytesReader open(byte[] key, byte[] row) {
         return new BytesReader(checked(key, row), RowChecksum.BYTES, row.length);
     }

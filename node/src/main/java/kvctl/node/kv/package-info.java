@@ -1,11 +1,12 @@
 /**
- * The key-value state machine that every group replicates: keys with versions, sessions that make a repeated write take
- * effect once, the shards' ways from group to group, and their rows in the storage's tables.
+ * The key-value state machine that every Raft group replicates: versioned keys, client sessions that deduplicate
+ * retried writes, the migration of shards between groups, and the table rows in which all of this is stored.
  *
- * <p>Read {@link kvctl.node.kv.command.WriteCommand} (what is in an entry), {@link kvctl.node.kv.KvMachine} (what it does), then
- * {@code Session} and {@code Sessions}; for moves {@link kvctl.node.kv.ShardState} (a shard's life), {@code MigrationApplier} (the
- * steps) and {@code ChunkSource} (what is copied, and why it is all). Nothing here knows a clock, a random number or a
- * thread: the state after an entry and its reply depend on the entries alone, however they were cut into batches
- * (HAZARDS R15).
+ * <p>Start with {@link kvctl.node.kv.command.WriteCommand} (the content of a log entry) and
+ * {@link kvctl.node.kv.KvMachine} (how it is applied), then read {@code Session} and {@code SessionTable}. For
+ * migration, read {@link kvctl.node.kv.ShardState} (the life cycle of a shard), {@code MigrationApplier} (the steps)
+ * and {@code ChunkReader} (what is copied, and why the copy is complete). This package does not read the system clock,
+ * use random numbers or start threads: the state after an entry and the response to it depend only on the log entries,
+ * regardless of how they were batched (HAZARDS R15).
  */
 package kvctl.node.kv;
