@@ -14,15 +14,20 @@ import kvctl.raft.Invariant;
 import kvctl.storage.Tables;
 
 /**
- * The steps that bring a shard from one group to another, as they are applied. Each names the shard and the number of the
- * configuration that moves it, and has no effect unless the shard is exactly in the state the step goes out from; so
- * steps may be repeated, come late, or come from leaders that know nothing of each other (HAZARDS G8, G9, G12).
+ * Applies the log commands that migrate a shard from one group to another. Each command names the shard and the number
+ * of the configuration that moves it, and has no effect unless the shard is in exactly the state that the command
+ * requires. Commands may therefore be repeated, arrive late, or come from leaders that are unaware of each other
+ * (HAZARDS G8, G9, G12).
  *
- * <p>Replies: {@link Response.Ok} if the state is now the one that the step leads to; {@link Response.Refused} with BUSY
- * for a drop that has more to delete, with CONFLICT for a step that had no effect.
+ * <p>The response is {@link Response.Ok} if the shard is now in the state that the command leads to. Otherwise it is
+ * {@link Response.Refused}, with BUSY for a DROP that has more rows to delete, or with CONFLICT for a command that had
+ * no effect.
  */
 final class MigrationApplier {
-    /** Rows that one drop deletes; and it stops at so many bytes, since it has to read what it deletes. */
+    /**
+     * The maximum number of rows that one DROP command deletes. It also stops at {@link #MAX_DROP_BYTES}, because it
+     * has to read the rows that it deletes.
+     */
     private static final int DROP_ROWS = 2000;
 
     private static final int DROP_BYTES = 8 << 20;
@@ -45,7 +50,11 @@ final class MigrationApplier {
         this.sessions = sessions;
     }
 
-    /** @param nowMs on this node's clock, from which it counts the time of a shard that has arrived */
+    /**
+     * Applies one migration command.
+     *
+     * @param nowMs the time on this node's clock, from which the clock of a newly installed shard continues
+     */
     Response apply(MoveCommand command, long nowMs) {
         Shard shard = shards.find(command.shardId());
         return switch (command.op()) {
@@ -158,7 +167,8 @@ final class MigrationApplier {
             return noEffect(shard, drop);
         }
         if (!shard.dropping) {
-            // Written first, so that rows left to the next drop do not depend on where the batch began (HAZARDS R15).
+            // Flush the sessions first, so that the rows left for the next DROP do not depend on batch boundaries
+            // (HAZARDS R15).
             sessions.flush();
             sessions.forget(shard);
             shard.dropping = true;
@@ -173,7 +183,11 @@ final class MigrationApplier {
         return OK;
     }
 
-    /** @return true if nothing is left */
+    /**
+     * Deletes a bounded number of the shard's rows from all tables.
+     *
+     * @return true if no rows remain
+     */
     private boolean deleteSome(Shard shard) {
         List<byte[]> found = new ArrayList<>();
         long[] bytes = {0};

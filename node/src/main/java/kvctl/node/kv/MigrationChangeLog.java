@@ -10,12 +10,14 @@ import kvctl.protocol.ProtocolException;
 import kvctl.storage.Tables;
 
 /**
- * What writes touched in the shards that are being copied, in the order of the log. Replicated like everything else, so
- * the copying goes on with any replica (HAZARDS G12). Keys and sessions have a row each: its key is shard (2) and number
- * (8), numbers grow from 1 in each shard. Not what was written: whoever copies a change takes the row as it is then.
+ * Records, in log order, which keys and sessions were modified in the shards that are being copied to another group.
+ * The change log is part of the replicated state, so any replica can continue the copy (HAZARDS G12). Each modified key
+ * or session has one row, keyed by shard (2 bytes) and change number (8 bytes); change numbers start at 1 in each
+ * shard. The written data is not recorded: copying a change reads the current row.
  *
- * <p>What is touched again moves to the end, so however long a copy takes there are no more rows than keys and sessions
- * that were touched. A second table tells the number that each of them has.
+ * <p>A key or session that is modified again moves to the end of the change log, so the log never has more rows than
+ * there are modified keys and sessions, however long the copy takes. A second table maps each of them to its current
+ * change number.
  */
 final class MigrationChangeLog {
     private static final int ROW_KEY_BYTES = 10;
@@ -25,10 +27,10 @@ final class MigrationChangeLog {
     private final KvRows rows;
 
     /**
-     * The last touch of a row.
+     * The most recent modification of a row.
      *
-     * @param isSession the row is one of the sessions, and not of the keys
-     * @param rowKey its key there
+     * @param isSession true if the row is in the session table, false if it is in the key-value table
+     * @param rowKey the key of the row in that table
      */
     record Change(long number, boolean isSession, byte[] rowKey) {}
 
@@ -62,7 +64,10 @@ final class MigrationChangeLog {
         table.put(key, rows.sealed(key));
     }
 
-    /** Changes behind the number, as many as fit into about so many bytes, at least one if there is one. */
+    /**
+     * Returns the changes after the given change number, up to about {@code maxBytes}. At least one change is returned
+     * if any exists.
+     */
     List<Change> behind(Shard shard, long number, int maxBytes) {
         List<Change> found = new ArrayList<>();
         int[] bytes = {0};
@@ -86,7 +91,10 @@ final class MigrationChangeLog {
                 .array();
     }
 
-    /** Begins with the shard, like all keys of its rows. */
+    /**
+     * Returns the key under which a row's change number is indexed. Like all table keys of a shard, it starts with the
+     * shard prefix.
+     */
     private static byte[] name(boolean isSession, byte[] rowKey) {
         byte[] name = Arrays.copyOf(rowKey, rowKey.length + 1);
         name[rowKey.length] = (byte) (isSession ? 1 : 0);

@@ -8,19 +8,19 @@ import kvctl.protocol.Response;
 import kvctl.storage.RowVisitor;
 
 /**
- * Takes the rows of one page, or only counts them: all keys begin with the prefix, and it ends with the row that passes its limits.
- * Keys that have ended are passed over.
+ * Collects or counts the rows of one scan page. The page contains only keys with the given prefix, and ends with the
+ * row that reaches its row or byte limit. Expired keys are skipped.
  */
 final class PageReader implements RowVisitor {
     private static final byte[] NOTHING = new byte[0];
 
-    /** The cost of passing over a row, beside its bytes. */
+    /** The fixed cost that is charged for skipping an expired row, in addition to the row's size. */
     private static final int ENDED_ROW_BYTES = 200;
 
     final List<Response.Row> found = new ArrayList<>();
     int count;
 
-    /** The key before which the page was cut; empty: there are no more. */
+    /** The key at which the next page starts, or empty if there are no more keys. */
     byte[] next = NOTHING;
 
     private final KvRows rows;
@@ -33,15 +33,19 @@ final class PageReader implements RowVisitor {
     private long passedBytes;
 
     /**
-     * @param endedBytes of the rows of ended keys that may be passed over
-     * @param counts the rows are not kept
+     * The limits of one scan page.
+     *
+     * @param maxSkippedBytes the maximum size of the expired rows that may be skipped
+     * @param countOnly whether rows are only counted and not collected
      */
     record Bounds(int rows, long endedBytes, boolean counts) {}
 
     /**
-     * @param prefix with the shard before it
-     * @param endedMs keys with an end up to this are gone
-     * @param timeMs from which the time that is left of a key is counted
+     * Creates a reader for one scan page.
+     *
+     * @param prefix the key prefix, including the shard prefix
+     * @param expiryCutoffMs keys whose expiry time is at or before this time are skipped
+     * @param timeMs the shard time from which remaining TTLs are calculated
      */
     PageReader(KvRows rows, byte[] prefix, Bounds bounds, long endedMs, long timeMs, long versionFloor) {
         this.rows = rows;

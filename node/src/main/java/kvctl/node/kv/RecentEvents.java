@@ -11,15 +11,16 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
 /**
- * The latest events of all shards of a node, for those who watch. They are in memory only and no part of the replicated state: every
- * replica notes them as it applies entries, so the next leader has them, too. Each shard knows after which version its events are
- * complete, so that a gap is never passed over (HAZARDS T5).
+ * A bounded buffer of the recent key events of all shards on a node, from which watches are served. The events are held
+ * only in memory and are not part of the replicated state. Every replica records them as it applies entries, so a new
+ * leader has them too. Each shard tracks the version after which its events are complete, so a watch never silently
+ * skips a gap (HAZARDS T5).
  */
 public final class RecentEvents {
-    /** Memory of an event beside its key and value. */
+    /** The estimated memory use of an event, excluding its key and value. */
     private static final int EVENT_BYTES = 96;
 
-    /** More is kept once somebody has watched at this node. */
+    /** The factor by which the buffer's capacity grows once a client has started a watch on this node. */
     private static final int WATCHED_TIMES = 4;
 
     private final ArrayDeque<Kept> all = new ArrayDeque<>();
@@ -28,10 +29,10 @@ public final class RecentEvents {
     private long bytes;
 
     /**
-     * An event in the arrays that the write has made anyway.
+     * A buffered event. To avoid copying, it shares the arrays that the write has already allocated.
      *
-     * @param rowKey with the shard before it
-     * @param row holds the value from {@code valueAt} on
+     * @param rowKey the key, including the shard prefix
+     * @param row an array that contains the value, starting at {@code valueOffset}
      */
     private record Kept(OfShard shard, KeyEvent.Kind kind, byte[] rowKey, byte[] row, int valueAt, long version) {
         int bytes() {
@@ -45,18 +46,25 @@ public final class RecentEvents {
     }
 
     /**
-     * The latest events of a shard, in the order of their versions.
+     * The most recent events of a shard, in version order.
      *
-     * @param completeAfter the version after which none is missing
+     * @param completeAfter the version after which no event is missing
      */
     record Tail(List<KeyEvent> events, long completeAfter) {}
 
-    /** @param usualBytes that are kept while nobody watches */
+    /**
+     * Creates an empty event buffer.
+     *
+     * @param baseCapacityBytes the capacity until the first watch is started
+     */
     public RecentEvents(long usualBytes) {
         this.usualBytes = usualBytes;
     }
 
-    /** Notes an event and forgets the oldest ones of the node; the newest stays, however large it is. */
+    /**
+     * Records an event, and evicts the node's oldest events if the buffer is over capacity. The newest event is always
+     * retained, however large it is.
+     */
     void add(Shard shard, KeyEvent.Kind kind, byte[] rowKey, byte[] row, int valueAt, long version) {
         Kept kept = new Kept(shard.events, kind, rowKey, row, valueAt, version);
         shard.events.kept.add(kept);
@@ -74,16 +82,19 @@ public final class RecentEvents {
         isWatched = true;
     }
 
-    /** The events of one shard. */
+    /** The buffered watch events of one shard. */
     static final class OfShard {
         private final ArrayDeque<Kept> kept = new ArrayDeque<>(0);
 
-        /** All events with a higher version are kept. */
+        /** All events with a version higher than this one are buffered. */
         private long completeAfter;
 
         private long lastVersion;
 
-        /** The shard has come to this version in a way that made no events here: by a start, a snapshot, a move or a restore. */
+        /**
+         * Creates an empty buffer for a shard that reached this version without producing events on this node, that is,
+         * through a restart, a snapshot, a migration or a restore.
+         */
         OfShard(long version) {
             completeAfter = version;
             lastVersion = version;
@@ -97,7 +108,10 @@ public final class RecentEvents {
             return lastVersion;
         }
 
-        /** About a page of the watched events after a version, or CONFLICT if they are not all here. */
+        /**
+         * Returns about one page of the events after {@code version} that match the watch, or a CONFLICT rejection if
+         * that version is outside the buffered range.
+         */
         Response answer(Request.Watch watch, long version, int groupId, long index) {
             if (version < completeAfter || version > lastVersion) {
                 String problem = version > lastVersion
@@ -125,10 +139,13 @@ public final class RecentEvents {
             return new Response.Events(events, upTo, groupId, index);
         }
 
-        /** The newest events that fit into so many bytes, for the group that takes the shard over. */
+        /**
+         * Returns the newest events that fit into {@code maxBytes}, to be sent to the group to which the shard
+         * migrates.
+         */
         Tail tail(int mostBytes) {
             ArrayDeque<Kept> tail = newest(completeAfter, mostBytes);
-            // The oldest version in a tail that was cut may lack some of its events.
+            // If the tail was truncated, its oldest version may be missing some events, so that version is left out.
             boolean isAll = tail.size() == kept.size();
             long after = isAll ? completeAfter : tail.isEmpty() ? lastVersion : tail.element().version;
             return new Tail(

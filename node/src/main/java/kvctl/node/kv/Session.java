@@ -7,20 +7,20 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
 
 /**
- * The results of one client's writes in one shard that it may still repeat (HAZARDS E3). Writes may come in any order
- * within a window of {@link Limits#SESSION_WINDOW}: a write further ahead closes the oldest ones, whose repeats are
- * then refused as "outcome unknown", which is true. Sorted parallel arrays, because there are many and they are read
- * with each write.
+ * A client session in one shard, which caches the results of the writes that the client may still retry (HAZARDS E3).
+ * Writes may arrive in any order within a window of {@link Limits#SESSION_WINDOW} sequence numbers. A write beyond the
+ * window evicts the oldest results, and retries of those writes are then correctly rejected as "outcome unknown". The
+ * results are held in sorted parallel arrays, because there are many of them and they are searched on every write.
  */
 final class Session {
     private static final int FIRST_CAPACITY = 4;
 
-    /** Set in the stored kind of a result that ends with a fingerprint. */
+    /** The flag that is set in the stored kind byte of a result that is followed by a fingerprint. */
     private static final int HAS_FINGERPRINT = 0x80;
 
     final SessionId id;
 
-    /** The row in the table is older than this. */
+    /** Whether the session has changes that have not been written to its row yet. */
     boolean dirty;
 
     private long answeredBelow;
@@ -37,23 +37,29 @@ final class Session {
         this.id = id;
     }
 
-    /** Number of kept results. */
+    /** Returns the number of cached results. */
     int size() {
         return to - from;
     }
 
-    /** The write's result is not kept any more, so it must not be executed (HAZARDS E4). */
+    /**
+     * Returns whether the sequence number is below the session's window. The result of such a write is no longer
+     * cached, so it must not be executed (HAZARDS E4).
+     */
     boolean isStale(long seq) {
         return seq < answeredBelow;
     }
 
-    /** The result of an earlier try, or null if there was none. */
+    /** Returns the cached result of an earlier attempt with this sequence number, or null if there is none. */
     CachedResult earlier(long seq) {
         int at = Arrays.binarySearch(seqs, from, to, seq);
         return at < 0 ? null : new CachedResult(kinds[at], numbers[at], indexes[at], details[at], fingerprints[at]);
     }
 
-    /** Keeps the result of a write that was executed now, and forgets what its sender has the answers of. */
+    /**
+     * Caches the result of a write that was just executed, and discards the results that the client has acknowledged or
+     * that fall out of the window.
+     */
     void keep(long seq, long tagAnsweredBelow, CachedResult result) {
         answeredBelow = Math.max(answeredBelow, Math.max(tagAnsweredBelow, seq - Limits.SESSION_WINDOW + 1));
         while (from < to && seqs[from] < answeredBelow) {
@@ -80,7 +86,10 @@ final class Session {
         kinds[at] = (byte) result.kind();
     }
 
-    /** One free place at the end: moves to the front if at least half is free there, grows otherwise. */
+    /**
+     * Ensures that the arrays have a free slot at the end. If at least half of the slots are free at the front, the
+     * entries are moved there; otherwise the arrays are doubled.
+     */
     private void makeRoom() {
         if (to < seqs.length) {
             return;
@@ -106,7 +115,10 @@ final class Session {
         return target;
     }
 
-    /** The row: answeredBelow, number of results, per result seq beyond answeredBelow, kind, number, index, bytes, optional fingerprint. */
+    /**
+     * Encodes the session's row: {@code ackedBelow} and the number of results, then for each result its sequence number
+     * relative to {@code ackedBelow}, kind, number, log index, detail and optional fingerprint.
+     */
     void write(BytesWriter out) {
         out.varint(answeredBelow);
         out.varint(to - from);

@@ -3,7 +3,10 @@ package kvctl.node.kv;
 import java.nio.ByteBuffer;
 import kvctl.protocol.Request;
 
-/** A session in the order in which sessions are pushed out of a full shard: by time, then by unsigned random part. */
+/**
+ * Identifies a client session within a shard. A full shard evicts sessions in the order of their ids: by start time,
+ * then by the random part compared as an unsigned number.
+ */
 record SessionId(int shardId, long sessionMs, long sessionRandom) {
     static final int KEY_BYTES = 18;
 
@@ -11,12 +14,15 @@ record SessionId(int shardId, long sessionMs, long sessionRandom) {
         return new SessionId(shardId, tag.sessionMs(), tag.sessionRandom());
     }
 
-    /** Where the time of the session stands if it is that of one named write; below all sessions. */
+    /**
+     * Returns the id of the row that maps an idempotency key to this session's start time. That row exists only if the
+     * session belongs to a write with an idempotency key, and it sorts before all sessions.
+     */
     SessionId name() {
         return new SessionId(shardId, 0, sessionRandom);
     }
 
-    /** Key of the row; sorts as the ids of one shard do. */
+    /** Returns the key of the session's row. Within a shard, these keys sort in eviction order. */
     byte[] key() {
         return ByteBuffer.allocate(KEY_BYTES)
                 .putShort((short) shardId)

@@ -11,15 +11,17 @@ import kvctl.raft.Invariant;
 import kvctl.storage.Tables;
 
 /**
- * The sessions of all shards of a group: one row each, the recently used ones in memory. A row is written when its
- * session is opened and at the end of each batch that used it.
+ * Stores the client sessions of all shards of a group: one row per session, with the recently used sessions cached in
+ * memory. A row is written when its session is opened and at the end of each batch that modified it.
  *
- * <p>How many rows a shard keeps is the same on all replicas; when there is one more, the lowest in order of
- * (sessionMs, sessionRandom) goes, and the shard remembers it as its floor (HAZARDS E4). Nobody looks at a clock. The
- * memory is bounded by the two limits below, however many clients there were (HAZARDS E6).
+ * <p>The number of sessions per shard has the same limit on all replicas. When it would be exceeded, the lowest session
+ * in (sessionMs, sessionRandom) order is evicted and becomes the shard's session floor (HAZARDS E4). Eviction does not
+ * depend on a clock. Memory use is bounded by {@link #MAX_CACHED_SESSIONS} and {@link #MAX_CACHED_RESULTS}, regardless
+ * of the number of clients (HAZARDS E6).
  *
- * <p>A named write has a session for itself. Its repeats know the name but not the session's time, so a row under the name
- * tells it, and goes when the session does.
+ * <p>A write with an idempotency key ({@link Request.Tag#isNamed}) gets a session of its own. Its retries carry the key
+ * but not the session's start time, so an extra row maps the key to that time. The extra row is deleted together with
+ * the session.
  */
 final class Sessions {
     private static final int MOST_IN_MEMORY = 4096;
@@ -40,7 +42,10 @@ final class Sessions {
         this.mostPerShard = mostPerShard;
     }
 
-    /** The tag under which a write is known here: its own, or that of a named write's session if there is one. */
+    /**
+     * Returns the request id under which a write is deduplicated. If the write has an idempotency key that already has
+     * a session, this is its id in that session; otherwise it is the given id.
+     */
     Request.Tag known(Shard shard, Request.Tag tag) {
         if (!tag.isNamed()) {
             return tag;
@@ -51,9 +56,12 @@ final class Sessions {
     }
 
     /**
-     * The tag of a named write that is new here; there must be room for its session. That is dated past the floor, and well
-     * past it if the floor is ahead of the client's clock, as clients date theirs: the lowest is the next to be forgotten, and
-     * a repeat would be applied again.
+     * Assigns a session start time to an idempotency key that is new to this shard, and returns the write's request id
+     * in that session. The shard must have capacity for another session.
+     *
+     * <p>The start time is later than the session floor. If the floor is ahead of the client's clock, it is
+     * considerably later, as for the sessions that clients open themselves. Otherwise the session would be the next one
+     * to be evicted, and a retry would be applied again.
      */
     Request.Tag name(Shard shard, Request.Tag tag) {
         long behindMs = shard.floorMs - tag.sentMs();
@@ -68,7 +76,7 @@ final class Sessions {
         return new Request.Tag(sessionMs, named.sessionRandom(), named.what() + 1, 0);
     }
 
-    /** The session of a write; null if the shard has none of that name. */
+    /** Returns the session to which a request id belongs, or null if the shard has no such session. */
     Session find(Shard shard, Request.Tag tag) {
         SessionId id = SessionId.of(shard.id, tag);
         Session session = cache.get(id);
@@ -80,12 +88,18 @@ final class Sessions {
         return row == null ? null : remember(read(id, key, row));
     }
 
-    /** May have written before, and be forgotten since: what it sends can't be told from a repeat. */
+    /**
+     * Returns whether the session id is at or below the shard's session floor. Such a session may have been evicted, so
+     * its new writes cannot be distinguished from retries.
+     */
     static boolean isExpired(Shard shard, Request.Tag tag) {
         return SessionId.of(shard.id, tag).isAtMost(shard.floorMs, shard.floorRandom);
     }
 
-    /** A session that never wrote to this shard; there must be room for it. */
+    /**
+     * Creates the session of a client that has not written to this shard before. The shard must have capacity for
+     * another session.
+     */
     Session open(Shard shard, Request.Tag tag) {
         shard.sessions++;
         Session session = remember(new Session(SessionId.of(shard.id, tag)));
@@ -94,10 +108,11 @@ final class Sessions {
     }
 
     /**
-     * Makes room for one more session.
+     * Evicts the lowest session if the shard has reached its session limit.
      *
-     * @return the rows that went for it: none, or a session's, and that of its name if it had one. Versions that know no names
-     *     must count the same changes of a shard.
+     * @return the ids of the deleted rows: none, or the session's row plus its idempotency key row if it had one. The
+     *     latter is listed only if it existed, because releases without idempotency keys must assign the same migration
+     *     change numbers.
      */
     List<SessionId> makeRoom(Shard shard) {
         if (shard.sessions < mostPerShard) {
@@ -125,7 +140,7 @@ final class Sessions {
         return hadName ? List.of(id, id.name()) : List.of(id);
     }
 
-    /** Keeps the result of a write that was executed now. */
+    /** Caches the result of a write that was just executed, and marks its session as modified. */
     void keep(Session session, Request.Tag tag, CachedResult result) {
         results -= session.size();
         session.keep(tag.seq(), tag.answeredBelow(), result);
@@ -136,7 +151,10 @@ final class Sessions {
         }
     }
 
-    /** Writes the rows of all sessions that changed, then lets go of the longest unused ones. */
+    /**
+     * Writes the rows of all modified sessions, then removes the least recently used sessions from the cache until it
+     * is within its limits.
+     */
     void flush() {
         for (Session session : dirty) {
             save(session);
@@ -150,14 +168,17 @@ final class Sessions {
         }
     }
 
-    /** Forgets everything in memory, because the rows were replaced. */
+    /** Discards all cached sessions. Called when the tables have been replaced. */
     void forget() {
         cache.clear();
         dirty.clear();
         results = 0;
     }
 
-    /** Forgets what is in memory of one shard, because its rows come from elsewhere or are to go. */
+    /**
+     * Discards the cached sessions of one shard. Called before the shard's rows are received from another group or
+     * deleted.
+     */
     void forget(Shard shard) {
         dirty.removeIf(session -> session.id.shardId() == shard.id);
         cache.values().removeIf(session -> {

@@ -4,18 +4,21 @@ import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;
 
-/** What is known of a shard beside its keys and sessions: one small row. */
+/** The mutable metadata of a shard, that is, everything except its keys and sessions. It is stored in one small row. */
 final class Shard {
-    /** Every key that belongs to a shard begins with its id. */
+    /** The length of the shard id that prefixes every table key of a shard. */
     static final int KEY_BYTES = 2;
 
-    /** First byte of the row; another form of it gets another number. */
+    /** The first byte of the shard's row, which identifies its format. Each new format gets a new number. */
     private static final int FORMAT = 1;
 
-    /** The form of a shard that has a time; releases that know none read the others. */
+    /**
+     * The row format of a shard that uses its clock. Other shards keep the original format, so that releases without
+     * TTL support can read them.
+     */
     private static final int FORMAT_WITH_TIME = 2;
 
-    /** The format of an upgraded shard, which adds the version floor. */
+    /** The row format of an upgraded shard, which adds the version floor. */
     private static final int FORMAT_UPGRADED = 3;
 
     private static final ShardState.Status[] STATUSES = ShardState.Status.values();
@@ -23,37 +26,37 @@ final class Shard {
 
     final int id;
 
-    /** The row in the table is older than this. */
+    /** Whether the shard has changes that have not been written to its row yet. */
     boolean dirty;
 
-    /** Served since the machine was opened; not in the row. */
+    /** The number of reads served since the state machine was opened. Not persisted. */
     long reads;
 
-    /** Applied since the machine was opened; not in the row. */
+    /** The number of writes applied since the state machine was opened. Not persisted. */
     long writes;
 
     ShardState.Status status = ShardState.Status.GONE;
 
-    /** Configuration that brought the shard into this status. */
+    /** The number of the configuration that put the shard into its current status. */
     long number;
 
-    /** The other group of a move that is under way, or 0. */
+    /** The other group of the migration in progress, or 0 if there is none. */
     int peerGroupId;
 
-    /** How far the shard is received. */
+    /** The position at which the next chunk must start while the shard is being received. */
     byte[] cursor = NOTHING;
 
     long copiedBytes;
 
     long totalBytes;
 
-    /** Changes noted since the copying began; the last one has this number. */
+    /** The number of the last change that was recorded in the migration change log since copying started. */
     long changes;
 
-    /** Rows of the frozen shard are being deleted, so it can't be copied any more. */
+    /** Whether the rows of the frozen shard are being deleted, which means that it can no longer be copied. */
     boolean dropping;
 
-    /** Version that the last effective write took. Never goes back, whatever is deleted. */
+    /** The version of the last write that took effect. It never decreases, even when keys are deleted. */
     long version;
 
     /** True once the shard follows the rules of protocol version 6, which older releases cannot decode. */
@@ -64,39 +67,47 @@ final class Shard {
 
     long keys;
 
-    /** Bytes of all keys and values. */
+    /** The total size of all keys and values, in bytes. */
     long bytes;
 
     long sessions;
 
-    /** Greatest session that was pushed out; (0, 0) if none was. Unknown sessions up to it may have written before. */
+    /**
+     * The session floor: the highest session id that has been evicted, or (0, 0) if none has. An unknown session at or
+     * below the floor may have written before.
+     */
     long floorMs;
 
     long floorRandom;
 
-    /** The shard's own time, as of the latest stamp that was applied; 0: there was none. Keys end by it (HAZARDS T1). */
+    /**
+     * The shard clock: the latest timestamp applied from the log, or 0 if there was none. Keys expire according to this
+     * time (HAZARDS T1).
+     */
     long timeMs;
 
-    /** No key ends before this, and the rows of all earlier ends are deleted. */
+    /** A lower bound on the expiry times of the stored keys. All rows with an earlier expiry time have been deleted. */
     long nextEndMs = KvRows.NEVER;
 
-    /** The key in the table of ends at which the last sweep stopped, or null if an end may lie before it; not in the row. */
+    /**
+     * The expiry index key at which the last sweep stopped, or null if an index entry may precede it. Not persisted.
+     */
     byte[] nextEndKey;
 
-    /** How far the shard's time is ahead of this node's clock, at least; not in the row. */
+    /** A lower bound on how far the shard clock is ahead of this node's clock. Not persisted. */
     long aheadMs;
 
-    /** The term in which this replica has stamped entries of the shard; not in the row. */
+    /** The Raft term in which this replica, as leader, issued timestamps for the shard. Not persisted. */
     long stampedTerm;
 
-    /** The latest events; not in the row. */
+    /** The shard's recent watch events. Not persisted. */
     RecentEvents.OfShard events = new RecentEvents.OfShard(0);
 
     Shard(int id) {
         this.id = id;
     }
 
-    /** Read and written in this group (HAZARDS G4). */
+    /** Returns whether this group serves reads and writes for the shard (HAZARDS G4). */
     boolean serves() {
         return status == ShardState.Status.SERVING || status == ShardState.Status.COPYING;
     }
@@ -111,39 +122,51 @@ final class Shard {
         return serves() && versionFloor < floor;
     }
 
-    /** Moves the version counter forward and discards the events, so that watches from before the jump fail (HAZARDS T6). */
+    /**
+     * Moves the version counter forward and discards the buffered events, so that watches from before the jump fail
+     * (HAZARDS T6).
+     */
     void jumpToVersion(long newVersion) {
         version = newVersion;
         events = new RecentEvents.OfShard(newVersion);
     }
 
-    /** Some key may have an end. */
+    /** Returns whether the shard may contain a key with a TTL. */
     boolean hasEnds() {
         return nextEndMs != KvRows.NEVER;
     }
 
-    /** The shard has been used in a way that only releases with time know, so its row and its chunks may show it. */
+    /**
+     * Returns whether the shard has used timestamps or TTLs. Only then do its row and its chunks include the clock,
+     * which older releases cannot decode.
+     */
     boolean isTimed() {
         return timeMs > 0 || hasEnds();
     }
 
-    /** Counts the shard's time on from where it stands. It was stamped earlier, so this replica is never ahead (HAZARDS T2). */
+    /**
+     * Restarts this replica's estimate of the shard clock from the last applied timestamp. That timestamp was issued in
+     * the past, so the estimate is never ahead of the real shard time (HAZARDS T2).
+     */
     void countFrom(long nowMs) {
         aheadMs = timeMs - nowMs;
         stampedTerm = 0;
     }
 
-    /** The shard's time as this replica counts it. */
+    /** Returns this replica's estimate of the shard clock at the given time on the node's clock. */
     long timeAt(long nowMs) {
         return Math.max(timeMs, nowMs + aheadMs);
     }
 
-    /** The end of a key that is written now with this time to live; 0 stands for none. */
+    /**
+     * Returns the expiry time of a key that is written now with the given TTL. A TTL of 0 means that the key does not
+     * expire.
+     */
     long endAfter(long ttlMs) {
         return ttlMs == 0 ? KvRows.NEVER : timeMs + ttlMs;
     }
 
-    /** Begins a life in which nothing is copied to or from anywhere. */
+    /** Sets the shard's status and configuration number, and clears all migration progress. */
     void become(ShardState.Status newStatus, long newNumber) {
         status = newStatus;
         number = newNumber;
@@ -175,7 +198,7 @@ final class Shard {
         return rowKey(id, NOTHING);
     }
 
-    /** Key of a row that belongs to a shard. */
+    /** Returns the table key for a key in a shard, which is the key prefixed with the shard id. */
     static byte[] rowKey(int shardId, byte[] plainKey) {
         byte[] rowKey = new byte[KEY_BYTES + plainKey.length];
         rowKey[0] = (byte) (shardId >>> 8);
@@ -184,7 +207,7 @@ final class Shard {
         return rowKey;
     }
 
-    /** The row under this key belongs to the shard. */
+    /** Returns whether a table key has this shard's prefix. */
     boolean owns(byte[] rowKey) {
         return rowKey[0] == (byte) (id >>> 8) && rowKey[1] == (byte) id;
     }
@@ -236,7 +259,7 @@ final class Shard {
         return shard;
     }
 
-    /** What a shard takes along when it moves (HAZARDS E7). */
+    /** Encodes the counters and the session floor, which migrate with the shard (HAZARDS E7). */
     void writeCounts(BytesWriter out) {
         out.varint(version);
         out.varint(keys);

@@ -4,9 +4,15 @@ import java.util.ArrayList;
 import java.util.List;
 import kvctl.node.kv.command.TickCommand;
 
-/** The times of a group's shards at one moment, as a replica counts them; for its leader, who stamps entries with them. */
+/**
+ * The clocks of a group's shards at one moment, as estimated by one replica. The leader uses them to timestamp log
+ * entries and to schedule key expiry.
+ */
 public final class ShardClocks {
-    /** A shard with ends gets a stamp so often: a restart of all its replicas loses the time since the last one. */
+    /**
+     * The interval at which a shard with expiring keys gets a new timestamp. It bounds the shard time that is lost when
+     * all replicas restart, which is the time since the last timestamp.
+     */
     private static final long STAMP_EVERY_MS = 5000;
 
     private final ShardTable shards;
@@ -14,7 +20,11 @@ public final class ShardClocks {
     private final long term;
     private final long nowMs;
 
-    /** @param term of the last entry that was applied */
+    /**
+     * Captures the shard clocks at {@code nowMs} on the node's clock.
+     *
+     * @param term the term of the last applied entry
+     */
     ShardClocks(ShardTable shards, Keys keys, long term, long nowMs) {
         this.shards = shards;
         this.keys = keys;
@@ -22,24 +32,30 @@ public final class ShardClocks {
         this.nowMs = nowMs;
     }
 
-    /** The stamp of an entry that is proposed now. Only a leader that has applied an entry of its own term may ask (HAZARDS T2). */
+    /**
+     * Returns the timestamp for a log entry that is proposed now. Only a leader that has applied an entry of its own
+     * term may call this method (HAZARDS T2).
+     */
     public long stamp(int shardId) {
         Shard shard = shards.find(shardId);
         shard.stampedTerm = term;
         return Math.max(1, shard.timeAt(nowMs));
     }
 
-    /** The entry that moves the shard's time on to now, and deletes so many rows of ended keys at most; see {@link #stamp}. */
+    /**
+     * Encodes a command that advances the shard clock to the current time and deletes at most {@code maxRows} expired
+     * keys. The precondition of {@link #issueTimestamp} applies.
+     */
     public byte[] tick(int shardId, int mostRows) {
         return new TickCommand(shardId, stamp(shardId), mostRows).encode();
     }
 
-    /** Whether a stamp of the shard was ever applied. */
+    /** Returns whether the shard has ever applied a timestamp or has keys with a TTL. */
     public boolean isTimed(int shardId) {
         return shards.find(shardId).isTimed();
     }
 
-    /** Whether the key is still there, but the next stamp would end it. */
+    /** Returns whether the key is still visible but would expire with the next timestamp. */
     public boolean isOverdue(int shardId, byte[] key) {
         Shard shard = shards.find(shardId);
         long timeMs = shard.timeAt(nowMs);
@@ -48,13 +64,16 @@ public final class ShardClocks {
                 && KvRows.endMs(keys.read(shard, Shard.rowKey(shardId, key))) <= timeMs;
     }
 
-    /** The ms from the last stamp that was applied to the end of a key; more than any time to live if it is missing or has no end. */
+    /**
+     * Returns the time in milliseconds from the last applied timestamp until the key expires. The result exceeds every
+     * valid TTL if the key is missing or has no TTL.
+     */
     public long leftMs(int shardId, byte[] key) {
         Shard shard = shards.find(shardId);
         return KvRows.endMs(keys.read(shard, Shard.rowKey(shardId, key))) - shard.timeMs;
     }
 
-    /** The shards that need a stamp now. */
+    /** Returns the ids of the shards that need a new timestamp now. */
     public List<Integer> due() {
         List<Integer> due = new ArrayList<>();
         for (Shard shard : shards.withEnds()) {
@@ -65,7 +84,10 @@ public final class ShardClocks {
         return due;
     }
 
-    /** The moment on the node's clock when the first shard needs a stamp; {@link Long#MAX_VALUE} if no key has an end. */
+    /**
+     * Returns the time on the node's clock at which the next shard needs a timestamp, or {@link Long#MAX_VALUE} if no
+     * key has a TTL.
+     */
     public long nextDueMs() {
         long nextMs = Long.MAX_VALUE;
         for (Shard shard : shards.withEnds()) {
@@ -74,7 +96,10 @@ public final class ShardClocks {
         return nextMs;
     }
 
-    /** The regular stamps of all shards fall on the same moments, so that they share a write to the disk. */
+    /**
+     * Returns the time on the node's clock at which the shard needs its next timestamp. Periodic timestamps are aligned
+     * across shards, so that they share one disk write.
+     */
     private static long dueMs(Shard shard) {
         long stampedMs = shard.timeMs - shard.aheadMs;
         return Math.min(

@@ -1,17 +1,19 @@
 package kvctl.node.kv;
 
 /**
- * What a replica's applied state says of one shard.
+ * An immutable summary of one shard, taken from a replica's applied state.
  *
- * @param number of the configuration that brought the shard into this state; 0 if it was never here
- * @param peerGroupId the other group of the move that is under way, 0 if none is or if nobody owned the shard before
- * @param cursor while it is received: where the next chunk begins, to be asked for; empty otherwise
- * @param keys in the shard; 0 until all of it is here
- * @param bytes of all keys and values; 0 until all of it is here
- * @param reads served since the machine was opened; of this replica alone, not replicated
- * @param writes applied since the machine was opened; of this replica alone, not replicated
- * @param copiedBytes of keys and values, while it is received; at the source 0
- * @param totalBytes of keys and values that are on the way, about; 0 if nothing moves
+ * @param configNumber the number of the configuration that put the shard into this status, or 0 if the group never
+ *     owned it
+ * @param peerGroupId the other group of the migration in progress, or 0 if there is none or the shard had no previous
+ *     owner
+ * @param cursor while the shard is being received, the position from which to request the next chunk; otherwise empty
+ * @param keys the number of keys in the shard; 0 until it has been received completely
+ * @param bytes the total size of the keys and values; 0 until the shard has been received completely
+ * @param reads the number of reads that this replica has served since the state machine was opened; not replicated
+ * @param writes the number of writes that this replica has applied since the state machine was opened; not replicated
+ * @param copiedBytes the size of the keys and values received so far; 0 in the source group
+ * @param totalBytes the approximate size of the keys and values being migrated, or 0 if the shard is not migrating
  */
 public record ShardState(
         int shardId,
@@ -25,17 +27,26 @@ public record ShardState(
         long writes,
         long copiedBytes,
         long totalBytes) {
-    /** The life of a shard in a group. The order is in rows on disk: never change it, add at the end. */
+    /**
+     * The life cycle of a shard within a group. The ordinals are stored on disk, so never reorder the constants, and
+     * add new ones at the end.
+     */
     public enum Status {
-        /** Read and written here. */
+        /** The group serves reads and writes for the shard. */
         SERVING,
-        /** Still served; each write is also noted for the group that copies it. */
+        /** The group still serves the shard, and also records each write for the target group that is copying it. */
         COPYING,
-        /** Served no more: the rest is on its way (HAZARDS G5). Also while its rows are deleted. */
+        /**
+         * The group no longer serves the shard, and the remaining changes are being transferred (HAZARDS G5). The shard
+         * stays in this status while its rows are deleted.
+         */
         FROZEN,
-        /** Not served yet: rows are coming in. */
+        /** The group is receiving the shard's rows and does not serve it yet. */
         RECEIVING,
-        /** Not here; the number is what makes late entries of its earlier life harmless (HAZARDS G9). */
+        /**
+         * The group does not hold the shard. The configuration number is retained, so that delayed commands from an
+         * earlier period of ownership have no effect (HAZARDS G9).
+         */
         GONE
     }
 }

@@ -9,7 +9,10 @@ import java.util.TreeMap;
 import kvctl.protocol.ProtocolException;
 import kvctl.storage.Tables;
 
-/** The shards that are or were in the group, all in memory; their rows are written at the end of each batch. */
+/**
+ * Holds the metadata of every shard that the group owns or has owned. All of it is in memory, and the rows of modified
+ * shards are written at the end of each batch.
+ */
 final class ShardTable {
     private static final byte[] NOTHING = new byte[0];
 
@@ -25,7 +28,7 @@ final class ShardTable {
         this.rows = rows;
     }
 
-    /** Takes what is in the table, because it was replaced. */
+    /** Reloads all shards from the table. Called at startup and whenever the table has been replaced. */
     void load(long nowMs) {
         SortedMap<Integer, Shard> before = new TreeMap<>(shards);
         dirty.clear();
@@ -47,7 +50,7 @@ final class ShardTable {
         });
     }
 
-    /** A new group's shards, as configuration 1 has them; their rows come with the first batch. */
+    /** Creates the shards that a new group owns in configuration 1. Their rows are written with the first batch. */
     void begin(SortedSet<Integer> firstShards, long nowMs) {
         for (int id : firstShards) {
             Shard shard = new Shard(id);
@@ -57,7 +60,10 @@ final class ShardTable {
         }
     }
 
-    /** One that was never here is GONE with number 0 and gets no row before it is touched. */
+    /**
+     * Returns the shard with this id. A shard that the group never owned is returned as GONE with configuration number
+     * 0, and gets no row until it is marked dirty.
+     */
     Shard find(int shardId) {
         Shard shard = shards.get(shardId);
         return shard == null ? new Shard(shardId) : shard;
@@ -67,7 +73,7 @@ final class ShardTable {
         return shards.values();
     }
 
-    /** The shards that are served and have keys with an end, as of the last batch. */
+    /** Returns the served shards that have keys with a TTL, as of the last batch. */
     Collection<Shard> withEnds() {
         return withEnds.values();
     }
@@ -86,7 +92,7 @@ final class ShardTable {
         }
     }
 
-    /** The shard changed. */
+    /** Marks a shard as modified, so that its row is written at the end of the batch. */
     void touch(Shard shard) {
         if (!shard.dirty) {
             shard.dirty = true;

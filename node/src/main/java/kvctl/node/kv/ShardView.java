@@ -4,11 +4,14 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
 import kvctl.storage.TablesView;
 
-/** The keys of one shard as they were when this was opened, whatever is written or moved since. Close it soon. */
+/**
+ * A point-in-time view of the keys of one shard, unaffected by later writes or migrations. It holds on to storage
+ * resources, so it should be closed promptly.
+ */
 public final class ShardView implements AutoCloseable {
     private static final byte[] NOTHING = new byte[0];
 
-    /** Nobody deletes the ended keys of a moment that is kept, so all of them have to be passed over. */
+    /** Expired keys are never deleted from a point-in-time view, so a page must be able to skip any number of them. */
     private static final PageReader.Bounds PAGE = new PageReader.Bounds(Limits.PAGE_ROWS_MAX, Long.MAX_VALUE, false);
 
     private final TablesView tables;
@@ -21,7 +24,11 @@ public final class ShardView implements AutoCloseable {
     private final long endedMs;
     private final long timeMs;
 
-    /** @param index of the last entry that is in it */
+    /**
+     * Creates a view of the shard's current state.
+     *
+     * @param index the log index of the last entry that the view includes
+     */
     ShardView(TablesView tables, KvRows rows, Shard shard, int groupId, long index, long nowMs) {
         this.endedMs = shard.timeMs;
         this.timeMs = shard.timeAt(nowMs);
@@ -34,7 +41,11 @@ public final class ShardView implements AutoCloseable {
         this.index = index;
     }
 
-    /** @param from first key to return (inclusive); empty for the beginning */
+    /**
+     * Reads one page of keys from the view.
+     *
+     * @param from the first key to return (inclusive), or empty to start at the beginning
+     */
     public Response.Page read(byte[] from) {
         PageReader page = new PageReader(rows, Shard.rowKey(shardId, NOTHING), PAGE, endedMs, timeMs, versionFloor);
         tables.scan("kv", Shard.rowKey(shardId, from), page);

@@ -11,7 +11,10 @@ import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Txn;
 
-/** One transaction while it is applied. Its writes are made in memory, and reach the rows only if all of them could be made (HAZARDS T4). */
+/**
+ * Executes a single transaction while its log entry is applied. The writes are buffered in memory and are stored only
+ * if all of them succeed (HAZARDS T4).
+ */
 final class TxnExecutor {
     private static final byte[] NOTHING = new byte[0];
 
@@ -23,12 +26,12 @@ final class TxnExecutor {
     private long touchedBytes;
     private long sum;
 
-    /** A key as the writes so far have left it. */
+    /** The buffered state of a key, including the effects of the transaction's writes so far. */
     private static final class Key {
         final byte[] rowKey;
         final byte[] oldRow;
 
-        /** Null if there is no such key. */
+        /** The current value, or null if the key does not exist. */
         byte[] value;
 
         long endMs;
@@ -46,7 +49,11 @@ final class TxnExecutor {
         }
     }
 
-    /** @param index of its entry */
+    /**
+     * Creates an executor for one transaction.
+     *
+     * @param index the log index of the transaction's entry
+     */
     TxnExecutor(Keys keys, Shard shard, long index) {
         this.keys = keys;
         this.shard = shard;
@@ -100,7 +107,11 @@ final class TxnExecutor {
         };
     }
 
-    /** @return null if the write could be made */
+    /**
+     * Applies one write to the buffered state.
+     *
+     * @return null if the write succeeded, otherwise the result that rejects the transaction
+     */
     private CachedResult write(Txn.Write write) {
         if (write.action() == Txn.Action.PUBLISH) {
             messages.add(write);
