@@ -17,12 +17,12 @@ import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
 
 /**
- * Brings the members of the groups that this node leads to where the roster wants them, one step at a time ({@link
- * Members#stepTowards}). What is to be done follows from the roster and from the group's own log alone, so any other leader
- * can go on at any time. The controller is told when it is done ({@link ControlMessage.Placed}): only then replicas that are no
- * members any more are deleted.
+ * Changes the Raft membership of the groups that this node leads, one step at a time ({@link Members#stepTowards}),
+ * until it matches the desired membership. The next step depends only on the desired membership and the group's own
+ * log, so a new leader can take over at any time. The controller is notified when a change is complete
+ * ({@link ControlMessage.Placed}), and only then are the removed replicas deleted.
  *
- * <p>One thread uses it: the node's loop. No clocks, no dice.
+ * <p>This class is confined to the node's event loop. It does not read the system clock or use random numbers.
  */
 public final class Membership {
     private static final long LOOK_MS = 50;
@@ -33,7 +33,7 @@ public final class Membership {
 
         @Override
         public void failed(Failure why) {
-            // Whoever leads then looks at the members anew.
+            // Nothing to do: the group's leader, whichever node that is by then, checks the membership again.
         }
     };
 
@@ -47,8 +47,10 @@ public final class Membership {
     private long nextMs;
 
     /**
-     * @param here replicas of this node
-     * @param map the newest known, without leaders
+     * Creates the membership reconciler of a node.
+     *
+     * @param localGroups the replicas on this node
+     * @param map supplies the newest known shard map, without leader information
      */
     public Membership(
             MultiRaft turn,
@@ -66,12 +68,15 @@ public final class Membership {
         this.steps = new ProposalTracker(turn, MigrationLimits.DEFAULT);
     }
 
-    /** When to call {@link #tick} next. */
+    /** Returns the time at which {@link #tick} must be called next. */
     public long nextDeadlineMs() {
         return nextMs;
     }
 
-    /** Does what is to be done; to be called after every turn, cheap if there is nothing. */
+    /**
+     * Takes the next step of each pending membership change. Must be called after every event-loop iteration, and is
+     * cheap if nothing is pending.
+     */
     public void tick(long nowMs) {
         if (roster.get().replicas().isEmpty()) {
             nextMs = Long.MAX_VALUE;
@@ -108,7 +113,10 @@ public final class Membership {
         }
     }
 
-    /** Tells all nodes: while the controller goes to other nodes, it is still where the map has it no more. */
+    /**
+     * Sends a message for the controller to all nodes. While the controller is being moved, it may still run on nodes
+     * that the shard map no longer lists for it.
+     */
     private void tell(ControlMessage news) {
         for (ShardMap.Node to : map.get().nodes()) {
             if (to.nodeId() != nodeId) {
@@ -121,9 +129,12 @@ public final class Membership {
         }
     }
 
-    // --- at the controller's leader ---
+    // --- Message handling on the controller's leader ---
 
-    /** Takes what another node says of members, or what this node's own door says of one that it has refused. */
+    /**
+     * Handles a membership message from another node, or a local report that this node has rejected a peer that lost
+     * its disk.
+     */
     public void receive(int from, ControlMessage note, long nowMs) {
         steps.at(nowMs);
         if (from == nodeId) {
@@ -137,7 +148,9 @@ public final class Membership {
         }
     }
 
-    /** Who tells it may not reach the leader. */
+    /**
+     * Forwards a message from its original sender to the controller's leader, which the sender may be unable to reach.
+     */
     private void handOn(int from, int tellerId, ControlMessage note) {
         int leaderId = turn.leaderId(ShardMap.CONTROLLER);
         if (from == tellerId && leaderId != 0 && leaderId != nodeId && leaderId != from) {
@@ -154,9 +167,9 @@ public final class Membership {
     }
 
     /**
-     * Another replica in the place of a lost one is always safe: it counts when the group's members name it, and by then it
-     * holds all that the group has committed (HAZARDS D11). But a second process under the name of a node that runs has to
-     * stay out.
+     * Proposes to readmit a node that lost its disk. Replacing a lost replica is always safe: the new replica counts
+     * only once the group's membership includes it, and by then it has everything that the group has committed (HAZARDS
+     * D11). However, a second process that uses the identity of a running node must not be admitted.
      */
     private void take(ControlMessage.Lost lost) {
         if (!leadsController()
@@ -175,7 +188,9 @@ public final class Membership {
         return here.controller() != null && turn.leaderId(ShardMap.CONTROLLER) == nodeId;
     }
 
-    /** Once for each group or node and what is said of it. */
+    /**
+     * Proposes a controller command, unless a proposal for the same group or node and the same change is still pending.
+     */
     private void propose(int id, long what, byte[] command) {
         Step step = new Step(ShardMap.CONTROLLER, id, what);
         if (steps.isDue(step)) {

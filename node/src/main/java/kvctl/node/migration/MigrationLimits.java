@@ -1,15 +1,17 @@
 package kvctl.node.migration;
 
 /**
- * How moves are cut into steps.
+ * The tuning parameters of shard migration: concurrency, chunk size and when to freeze a shard.
  *
- * @param shardsAtATime that one group takes from one other
- * @param pieceBytes of rows in one piece: small, because its entry holds up the turn of all groups of a node
- * @param freezeAtChanges the source freezes a shard when so few changes are left; what is left then is the pause that
- *     clients see
- * @param hopelessPieces if so many pieces bring no fewer changes, writes come as fast as they are copied: it is frozen all
- *     the same
- * @param hopelessChanges but not with more changes than this left; twice as many each time that they have become more
+ * @param maxConcurrentShards the maximum number of shards that one group receives from one other group at a time
+ * @param chunkBytes the size of the rows in one chunk. It is small because applying a chunk blocks the event loop that
+ *     all groups of a node share.
+ * @param freezeAtChanges the source freezes a shard when at most this many changes remain to be copied; they determine
+ *     the pause that clients see
+ * @param stallWindowChunks if the backlog of changes does not halve within this many chunks, writes arrive about as
+ *     fast as they are copied, and the shard is frozen anyway
+ * @param maxStalledChanges the largest backlog with which a stalled shard is frozen; this limit doubles after each
+ *     window in which the backlog did not shrink
  */
 public record MigrationLimits(
         int shardsAtATime, int pieceBytes, int freezeAtChanges, int hopelessPieces, int hopelessChanges) {

@@ -15,8 +15,9 @@ import kvctl.protocol.ShardMap;
 import kvctl.raft.MultiRaft;
 
 /**
- * The source's side of moves: answers pulls from whatever its replica has applied, and where it leads, begins the copy,
- * freezes the shard when little is left, and deletes it when it is served elsewhere.
+ * The source side of shard migration. Any replica responds to pull requests from its applied state. If this node leads
+ * the source group, it also starts the copy, freezes the shard when few changes remain, and deletes the shard once the
+ * target group serves it.
  */
 final class MigrationSource {
     private final int nodeId;
@@ -27,13 +28,17 @@ final class MigrationSource {
     private final ProposalTracker steps;
     private final Map<Step, Progress> progress = new TreeMap<>();
 
-    /** How the changes of a shard get fewer, as the source's leader sees it. */
+    /** Tracks, on the source group's leader, how quickly a shard's backlog of uncopied changes shrinks. */
     private static final class Progress {
         int pieces;
         int leftBefore = Integer.MAX_VALUE;
         int rounds;
 
-        /** True if the last pieces have not brought the end much nearer; sooner or later that ends every move. */
+        /**
+         * Counts a chunk, and returns true if the backlog has not halved during the last window of chunks and is small
+         * enough to freeze the shard anyway. The size limit keeps doubling while the backlog does not shrink, so every
+         * migration eventually finishes.
+         */
         boolean isHopeless(int changesLeft, MigrationLimits pace) {
             if (++pieces < pace.hopelessPieces()) {
                 return false;
@@ -67,10 +72,11 @@ final class MigrationSource {
     }
 
     /**
-     * Answers a pull.
+     * Responds to a pull request with the next chunk of a shard.
      *
-     * @param from node that sent it: the asker, or one of the group that hands it on to its leader
-     * @return what to do with the answer if the asker is this node itself; null if it was sent
+     * @param from the node that sent the request: either the requester, or a member of the source group that forwarded
+     *     it to its leader
+     * @return the response if the requester is this node, or null if the response was sent over the network
      */
     ControlMessage.Piece take(int from, ControlMessage.Pull pull) {
         KvMachine machine = machines.get(pull.fromGroupId());
@@ -97,19 +103,25 @@ final class MigrationSource {
         return null;
     }
 
-    /** Only the leader can begin the copy and freeze the shard, and the asker may not reach it. */
+    /**
+     * Forwards a pull request to the source group's leader if the leader may have to act on it. Only the leader can
+     * start the copy and freeze the shard, and the requester may be unable to reach it.
+     */
     private void tellLeader(int leaderId, ControlMessage.Pull pull, ShardChunk chunk) {
         if (isFruitless(chunk) || KvMachine.isAmongChanges(pull.cursor())) {
             notes.send(leaderId, pull);
         }
     }
 
-    /** Brings nobody further. */
+    /** Returns whether a chunk is missing, or neither advances the cursor nor completes the shard. */
     static boolean isFruitless(ShardChunk chunk) {
         return chunk == null || !chunk.last() && java.util.Arrays.equals(chunk.before(), chunk.after());
     }
 
-    /** Nothing begins and nothing is frozen while moves are paused: that would be a shard that nobody serves. */
+    /**
+     * Proposes the COPY or FREEZE command if one is due. Neither is proposed while migrations are paused, because that
+     * could leave a shard that no group serves.
+     */
     private void drive(ControlMessage.Pull pull, ShardState state, ShardChunk chunk) {
         Step step = new Step(pull.fromGroupId(), pull.shardId(), pull.number());
         if (map.get().steering().paused()) {
@@ -128,7 +140,10 @@ final class MigrationSource {
         }
     }
 
-    /** A shard leaves with the time of its last stamp, and its keys would live longer by the time since. */
+    /**
+     * Proposes a clock tick before the shard is frozen. A shard migrates with its last timestamp, so without the tick
+     * its TTLs would be extended by the time since that timestamp.
+     */
     private void stamp(Step step) {
         ShardClocks clocks = machines.get(step.groupId()).clocks();
         if (clocks.isTimed(step.shardId()) && turn.isSettled(step.groupId())) {
@@ -137,8 +152,8 @@ final class MigrationSource {
     }
 
     /**
-     * The rows must have arrived: a cursor among the changes proves that the other group has committed them, so it can
-     * commit the rest.
+     * Returns whether the shard should be frozen now. All initial rows must have arrived first: a cursor in the
+     * catch-up phase proves that the target group has committed them, so it is also able to commit the rest.
      */
     private boolean isTimeToFreeze(Step step, ControlMessage.Pull pull, ShardChunk chunk) {
         if (chunk == null || !KvMachine.isAmongChanges(pull.cursor())) {
@@ -149,14 +164,20 @@ final class MigrationSource {
         return chunk.changesLeft() <= steps.pace().freezeAtChanges() || hopeless;
     }
 
-    /** The asker need not wait until it asks again. */
+    /**
+     * Responds to a pull request again after a migration step was applied, so that the requester does not have to wait
+     * for its next retry.
+     */
     private void answerAgain(ControlMessage.Pull pull) {
         if (pull.askerId() != nodeId) {
             take(pull.askerId(), pull);
         }
     }
 
-    /** Deletes shards that the map says are served elsewhere since the configuration they were frozen for (HAZARDS G9). */
+    /**
+     * Proposes to delete each frozen shard that another group serves, according to a shard map that is at least as new
+     * as the configuration for which the shard was frozen (HAZARDS G9).
+     */
     void drop(int groupId, KvMachine machine, ShardMap current) {
         for (ShardState state : machine.shards()) {
             boolean gone = state.status() == ShardState.Status.FROZEN
@@ -169,7 +190,7 @@ final class MigrationSource {
         }
     }
 
-    /** Forgets what no move needs any more. */
+    /** Discards the progress records of finished migrations and of groups that this node no longer leads. */
     void forget(ShardMap current) {
         progress.keySet().removeIf(step -> step.number() != current.number() || !leads(step.groupId()));
     }

@@ -15,12 +15,18 @@ import kvctl.protocol.ShardMap;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
 
-/** The receiving group's side of moves, where this node leads it: asks for one piece after the other and installs it. */
+/**
+ * The target side of shard migration, active when this node leads the receiving group. It pulls a shard's chunks one at
+ * a time and installs each through the group's log.
+ */
 final class MigrationTarget {
     private static final long ANSWER_MS = 300;
     private static final long SOON_MS = 5;
 
-    /** After so many pieces that brought nothing another node of the source is asked. */
+    /**
+     * After this many consecutive responses without progress, the next pull request goes to another node of the source
+     * group.
+     */
     private static final int FRUITLESS = 10;
 
     private final int nodeId;
@@ -31,10 +37,12 @@ final class MigrationTarget {
     private final Map<Integer, Long> allowedAtMs = new TreeMap<>();
     private ShardMap.Steering steering = ShardMap.Steering.FREE;
 
-    /** A shard that is being received. Nothing in it is needed by the next leader. */
+    /**
+     * The in-memory state of a shard that is being received. A new leader needs none of it to continue the migration.
+     */
     private static final class Pulling {
         int source;
-        int silent; // The node that has not answered last.
+        int silent; // The source node that most recently failed to respond.
         boolean asked;
         int fruitless;
         boolean installing;
@@ -49,13 +57,18 @@ final class MigrationTarget {
         this.steps = steps;
     }
 
-    /** What a shard waits for; null if it is not being received. */
+    /**
+     * Returns a description of what the shard's migration is waiting for, or null if the shard is not being received.
+     */
     String waitsFor(Step step) {
         Pulling pulling = pullings.get(step);
         return pulling == null ? null : pulling.waitsFor;
     }
 
-    /** Forgets moves that are over, and debts of another throttle. */
+    /**
+     * Discards the state of finished migrations and of groups that this node no longer leads. Also resets the throttle
+     * delays if the pause or throttle settings have changed.
+     */
     void forget(ShardMap current) {
         pullings.keySet().removeIf(step -> step.number() != current.number() || !leads(step.groupId()));
         if (!steering.equals(current.steering())) {
@@ -73,10 +86,12 @@ final class MigrationTarget {
     }
 
     /**
-     * Takes a shard on, if it can go on now.
+     * Advances the migration of one incoming shard by requesting its next chunk, if that is possible now.
      *
-     * @param taken how many shards are being taken from each group in this round; is counted on
-     * @return the pull to be answered, if this node has a replica of the source too and is to ask itself; else null
+     * @param activeBySource the number of shards being received from each source group in this pass; updated by this
+     *     method
+     * @return the pull request if it must be handled locally, because this node also hosts a replica of the source
+     *     group; otherwise null
      */
     ControlMessage.Pull receive(
             int groupId, ShardState state, ShardMap current, Map<Integer, Integer> taken, ControlSender notes) {
@@ -150,7 +165,10 @@ final class MigrationTarget {
         return nodeIds.get((nodeIds.indexOf(after) + 1) % nodeIds.size());
     }
 
-    /** Takes a piece that was asked for, or drops it. */
+    /**
+     * Handles the response to a pull request. The chunk is installed if it starts at the shard's cursor, and discarded
+     * otherwise.
+     */
     void take(ControlMessage.Piece piece, KvMachine machine, ShardMap current) {
         Step step = new Step(piece.toGroupId(), piece.shardId(), piece.number());
         Pulling pulling = pullings.get(step);
@@ -164,7 +182,8 @@ final class MigrationTarget {
             return;
         }
         if (steering.paused() && !piece.frozen()) {
-            pulling.nextMs = steps.nowMs() + ANSWER_MS; // Only what is frozen goes on: else nobody would serve it.
+            // While migrations are paused, only frozen shards continue, because no group would serve them otherwise.
+            pulling.nextMs = steps.nowMs() + ANSWER_MS;
             steps.wakeBy(pulling.nextMs);
             return;
         }
@@ -186,7 +205,10 @@ final class MigrationTarget {
         steps.wakeBy(pulling.nextMs);
     }
 
-    /** Rows are throttled; changes are not, or they would come faster than they are taken. */
+    /**
+     * Delays the group's next pull request according to the throttle. Only the initial rows are throttled; throttled
+     * changes could accumulate faster than they are copied.
+     */
     private void owe(int groupId, ShardChunk chunk) {
         boolean rows = chunk.changesLeft() == Integer.MAX_VALUE;
         if (rows && steering.bytesPerS() > 0) {

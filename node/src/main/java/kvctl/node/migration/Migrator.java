@@ -17,31 +17,33 @@ import kvctl.protocol.ShardMap;
 import kvctl.raft.MultiRaft;
 
 /**
- * Carries out moves for the groups that this node leads (HAZARDS G12). What is to be done follows from the newest map and
- * from the shards' replicated states alone; what is kept here is only whom was asked when, so any other leader can go on
- * at any time. A move in steps:
+ * Runs the shard migrations of the groups that this node leads (HAZARDS G12). The next step depends only on the newest
+ * shard map and the replicated shard states. This class itself only remembers which nodes it has contacted and when, so
+ * a new leader can take over at any time. A migration has these steps:
  *
  * <ol>
- *   <li>The receiving group's leader asks a node of the source for the piece after its cursor ({@link ControlMessage.Pull}, {@link
- *       MigrationTarget}).
- *   <li>The source's leader begins to note changes (copy), and freezes the shard when few of them are left ({@link MigrationSource}).
- *   <li>Each piece becomes an entry of the receiving group (install); the last one makes it serve the shard.
- *   <li>The receiving leader tells the controller ({@link ControlMessage.Arrived}), whose leader makes an entry of it; the map changes.
- *   <li>The source's leader sees that in the map and deletes what it has (drop).
+ * <li>The target group's leader requests the chunk after its cursor from a node of the source group
+ *     ({@link ControlMessage.Pull}, {@link MigrationTarget}).
+ * <li>The source group's leader starts recording changes (COPY), and freezes the shard when few of them remain
+ *     ({@link MigrationSource}).
+ * <li>Each chunk becomes a log entry of the target group (INSTALL). After the last one, that group serves the shard.
+ * <li>The target group's leader notifies the controller ({@link ControlMessage.Arrived}), whose leader commits an entry
+ *     that updates the shard map.
+ * <li>The source group's leader sees the updated map and deletes its copy of the shard (DROP).
  * </ol>
  *
- * <p>One thread uses it: the node's loop. No clocks, no dice.
+ * <p>This class is confined to the node's event loop. It does not read the system clock or use random numbers.
  */
 public final class Migrator {
-    /** What a node has of groups; changes with the map. */
+    /** Provides access to the replicas that this node hosts. The set of replicas changes with the shard map. */
     public interface Hosted {
-        /** State machines of the groups that own shards. */
+        /** Returns the state machines of the local replicas of groups that store shards, by group id. */
         SortedMap<Integer, KvMachine> machines();
 
-        /** The controller's; null if it has no replica here. */
+        /** Returns the controller's state machine, or null if this node has no replica of the controller. */
         Controller controller();
 
-        /** What the nodes' disks can take. */
+        /** Returns the tracker of free disk space on the cluster's nodes. */
         DiskWatermarks room();
     }
 
@@ -59,7 +61,11 @@ public final class Migrator {
     private long seenSteps;
     private long rounds;
 
-    /** @param map the newest known, without leaders */
+    /**
+     * Creates the shard migrator of a node.
+     *
+     * @param map supplies the newest known shard map, without leader information
+     */
     public Migrator(
             int nodeId,
             MigrationLimits pace,
@@ -82,7 +88,10 @@ public final class Migrator {
         return turn.leaderId(groupId) == nodeId;
     }
 
-    /** What the move of a shard into a group waits for, as its leader here sees it; empty if it goes on. */
+    /**
+     * Returns what the migration of a shard into a group is waiting for, as seen by the group's leader on this node, or
+     * an empty string if it is making progress.
+     */
     public String waitsFor(int groupId, int shardId) {
         if (map.get().steering().paused()) {
             return "migrate resume";
@@ -91,22 +100,27 @@ public final class Migrator {
         return what == null ? leads(groupId) ? "its turn" : "" : what;
     }
 
-    /** When to call {@link #tick} next. */
+    /** Returns the time at which {@link #tick} must be called next. */
     public long nextDeadlineMs() {
         return steps.nextMs();
     }
 
-    /** How often it has looked at all shards. */
+    /** Returns how many times {@link #tick} has scanned all shards. */
     long rounds() {
         return rounds;
     }
 
-    /** Does what is to be done; to be called after every turn, cheap if there is nothing. */
+    /**
+     * Advances all pending shard migrations. Must be called after every event-loop iteration, and is cheap if nothing
+     * is pending.
+     */
     public void tick(long nowMs) {
         steps.at(nowMs);
         ShardMap current = map.get();
         Set<Integer> ledNow = new TreeSet<>();
-        long movedOn = 0; // A new leader may apply a step long after it was elected and saw the map.
+        // Count the applied migration steps too, because a new leader may apply one long after it was elected and saw
+        // the shard map.
+        long movedOn = 0;
         for (Map.Entry<Integer, KvMachine> each : machines.entrySet()) {
             movedOn += each.getValue().moveSteps();
             if (leads(each.getKey())) {
@@ -132,7 +146,7 @@ public final class Migrator {
 
     private void receiveShards(int groupId, KvMachine machine, ShardMap current) {
         Map<Integer, Integer> taken = new TreeMap<>();
-        // Those that have begun first: they are not to wait behind others that would begin now.
+        // Handle the migrations in progress first, so that they do not have to wait for newly started ones.
         for (boolean begun : new boolean[] {true, false}) {
             for (int shard = 0; shard < current.movingTo().length; shard++) {
                 if (current.movingTo()[shard] != groupId) {
@@ -161,7 +175,8 @@ public final class Migrator {
             return;
         }
         ControlMessage.Arrived arrived = new ControlMessage.Arrived(shardId, current.number(), nodeId);
-        // To all: while the controller goes to other nodes, it is still where the map has it no more.
+        // Notify all nodes: while the controller is being moved, it may still run on nodes that the shard map no longer
+        // lists for it.
         for (ShardMap.Node to : current.nodes()) {
             if (to.nodeId() == nodeId) {
                 take(arrived);
@@ -171,7 +186,10 @@ public final class Migrator {
         }
     }
 
-    /** At the controller's leader. */
+    /**
+     * Proposes to record a completed shard migration, if this node leads the controller and the migration is still
+     * pending there.
+     */
     private void take(ControlMessage.Arrived arrived) {
         Controller controller = here.controller();
         boolean pending = controller != null
@@ -183,7 +201,7 @@ public final class Migrator {
         }
     }
 
-    /** Takes what another node says of moves; other notes are not for it. */
+    /** Handles a shard migration message. Other control messages are ignored. */
     public void receive(int from, ControlMessage note, long nowMs) {
         steps.at(nowMs);
         if (note instanceof ControlMessage.Pull pull) {
@@ -196,7 +214,8 @@ public final class Migrator {
         } else if (note instanceof ControlMessage.Arrived arrived) {
             int leaderId = turn.leaderId(ShardMap.CONTROLLER);
             if (from == arrived.tellerId() && leaderId != 0 && leaderId != nodeId && leaderId != from) {
-                notes.send(leaderId, arrived); // Who tells it may not reach the leader.
+                // Forward the message, because its sender may be unable to reach the controller's leader.
+                notes.send(leaderId, arrived);
             }
             take(arrived);
         }

@@ -6,11 +6,11 @@ import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
 
 /**
- * Steps of moves that this node has proposed lately, so that each is proposed once, and again if nothing came of it; and
- * when there is something to look at again. Idle, it holds nothing.
+ * Tracks the migration steps that this node has recently proposed, so that each is proposed once and is retried only if
+ * it was not applied in time. It also tracks when its owner must next wake up. It holds no entries when idle.
  */
 final class ProposalTracker {
-    /** Until a step that was proposed may be proposed again, in ms. */
+    /** The time after which a proposed step may be proposed again, in milliseconds. */
     static final long AGAIN_MS = 100;
 
     private final MultiRaft turn;
@@ -19,7 +19,7 @@ final class ProposalTracker {
     private long nextMs = Long.MAX_VALUE;
     private long nowMs;
 
-    /** A shard under a configuration, at one group. */
+    /** Identifies a migration step by its group, shard and configuration number. */
     record Step(int groupId, int shardId, long number) implements Comparable<Step> {
         @Override
         public int compareTo(Step other) {
@@ -42,12 +42,15 @@ final class ProposalTracker {
         return nowMs;
     }
 
-    /** Time goes on. */
+    /** Sets the current time. */
     void at(long now) {
         nowMs = now;
     }
 
-    /** Everything is looked at now. */
+    /**
+     * Starts a pass over all pending work: discards the proposals whose retry delay has elapsed and recomputes the next
+     * wake-up time.
+     */
     void begin() {
         nextMs = Long.MAX_VALUE;
         proposed.values().removeIf(untilMs -> untilMs <= nowMs);
@@ -62,7 +65,9 @@ final class ProposalTracker {
         nextMs = Math.min(nextMs, atMs);
     }
 
-    /** True if the step was not taken just now; it is then taken to be. */
+    /**
+     * Records an attempt at the step and returns true, unless the step was already attempted within the retry delay.
+     */
     boolean isDue(Step step) {
         Long untilMs = proposed.get(step);
         if (untilMs != null && untilMs > nowMs) {
@@ -73,7 +78,11 @@ final class ProposalTracker {
         return true;
     }
 
-    /** @param then runs when the entry was applied */
+    /**
+     * Proposes the command for a migration step to the step's group.
+     *
+     * @param onApplied runs once the entry has been applied
+     */
     void propose(Step step, byte[] command, Runnable then) {
         turn.propose(step.groupId(), command, new CompletionCallback() {
             @Override
@@ -85,7 +94,7 @@ final class ProposalTracker {
 
             @Override
             public void failed(Failure why) {
-                // Proposed again when it is due, by whoever leads then.
+                // Nothing to do: after the retry delay, the group's leader at that time proposes the step again.
             }
         });
     }

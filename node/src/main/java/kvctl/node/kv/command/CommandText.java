@@ -7,18 +7,24 @@ import kvctl.protocol.Txn;
 import kvctl.text.Bytes;
 import kvctl.text.Durations;
 
-/** A command of a group's log in a few words, for people. */
+/** Formats the commands in a group's log as short, human-readable summaries. */
 public final class CommandText {
     private static final int KEY_BYTES = 24;
     private static final int VALUE_BYTES = 24;
     private static final int WRITES = 2;
 
-    /** Enough for everything before the value and what is shown of it, so that a large value is not copied. */
+    /**
+     * The number of leading bytes of a write command that are decoded. It covers all fields before the value and the
+     * displayed part of the value, so a large value is not copied.
+     */
     private static final int HEAD_BYTES = 2048;
 
     private CommandText() {}
 
-    /** Such as {@code city=Delhi}, {@code log+=x}, {@code delete city} or {@code freeze shard 3}; safe to print. */
+    /**
+     * Returns a summary of an encoded command that is safe to print, such as {@code city=Delhi}, {@code log+=x},
+     * {@code delete city} or {@code freeze shard 3}.
+     */
     public static String of(byte[] command) {
         if (MoveCommand.is(command)) {
             return MoveCommand.text(command);
@@ -37,7 +43,7 @@ public final class CommandText {
                 .write());
     }
 
-    /** As above, of the write that it holds. */
+    /** Returns a summary of a single write, such as {@code city=Delhi} or {@code delete city}. */
     public static String of(Request.Write write) {
         String key = shown(write.key(), KEY_BYTES);
         return switch (write.op()) {
@@ -48,7 +54,10 @@ public final class CommandText {
         };
     }
 
-    /** The first writes of a transaction, such as {@code lock=ann for 30 s if lock …} or {@code a=1, b=2, …}. */
+    /**
+     * Returns a summary of the first writes of a transaction, such as {@code lock=ann for 30 s if lock …} or
+     * {@code a=1, b=2, …}.
+     */
     public static String of(Txn txn) {
         String writes = txn.writes().stream().limit(WRITES).map(CommandText::of).collect(Collectors.joining(", "));
         String text = txn.writes().isEmpty() ? "nothing" : txn.writes().size() > WRITES ? writes + ", …" : writes;
@@ -74,7 +83,7 @@ public final class CommandText {
             return Bytes.shown(bytes, false);
         }
         int end = most;
-        while (end > most - 3 && (bytes[end] & 0xc0) == 0x80) { // Not within a character of UTF-8.
+        while (end > most - 3 && (bytes[end] & 0xc0) == 0x80) { // Do not cut in the middle of a UTF-8 character.
             end--;
         }
         return Bytes.shown(Arrays.copyOf(bytes, end), false) + "…";

@@ -7,23 +7,28 @@ import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Request;
 
 /**
- * A command that takes effect once for its tag, however often it stands in the log (HAZARDS E1). The tag's bytes there:
- * sessionMs (varint), sessionRandom (8), seq (varint), seq - answeredBelow (varint).
+ * A command that takes effect only once per request id, however often it appears in the log (HAZARDS E1). The request
+ * id is encoded as sessionMs (varint), sessionRandom (8 bytes), seq (varint) and seq - answeredBelow (varint).
  */
 public sealed interface DeduplicatedCommand permits WriteCommand, TxnCommand, RestoreCommand {
     int shardId();
 
     Request.Tag tag();
 
-    /** Those that it may change. */
+    /** Returns the keys that the command may modify. */
     List<byte[]> keys();
 
-    /** The shard's time when the leader proposed it; 0 if time does not matter to it. */
+    /** Returns the shard time at which the leader proposed the command, or 0 if the command does not depend on time. */
     default long stampMs() {
         return 0;
     }
 
-    /** @throws IllegalStateException if the bytes are no such command: the log is damaged or too new */
+    /**
+     * Decodes a write, transaction or restore command.
+     *
+     * @throws IllegalStateException if the bytes are not such a command, which means that the log is corrupt or was
+     *     written by a newer release
+     */
     static DeduplicatedCommand decode(byte[] bytes) {
         if (TxnCommand.is(bytes)) {
             return TxnCommand.decode(bytes);
@@ -31,7 +36,10 @@ public sealed interface DeduplicatedCommand permits WriteCommand, TxnCommand, Re
         return RestoreCommand.is(bytes) ? RestoreCommand.decode(bytes) : WriteCommand.decode(bytes);
     }
 
-    /** Sessions begin after 1970, so (0, 0) is below all of them; nobody has the answers of writes yet to come. */
+    /**
+     * Returns whether a request id is well formed. The session must have started after 1970, so that (0, 0) sorts below
+     * all sessions, and the client cannot have acknowledged writes that it has not sent yet.
+     */
     static boolean isSane(Request.Tag tag) {
         long beganMs = tag.isNamed() ? tag.sentMs() : tag.sessionMs();
         return beganMs > 0 && tag.seq() > 0 && tag.answeredBelow() >= 0 && tag.answeredBelow() <= tag.seq();

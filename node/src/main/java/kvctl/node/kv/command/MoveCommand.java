@@ -7,35 +7,39 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
 
 /**
- * A step in a shard's move as it stands in the log. Bytes: op (1), shard (varint), number (varint), then of a copy the
- * group to copy to, of an install the group it comes from and the chunk. The codes go on where {@link WriteCommand}'s end.
+ * The log command for one step of a shard migration. Encoding: opcode (1 byte), shard (varint) and configuration number
+ * (varint), followed by the target group for COPY, or by the source group and the chunk for INSTALL. The opcodes
+ * continue after those of {@link WriteCommand}.
  *
- * @param number of the configuration that moves the shard
- * @param peerGroupId of a copy and an install, otherwise 0
- * @param chunk of an install, otherwise null
+ * @param configNumber the number of the configuration that moves the shard
+ * @param peerGroupId the target group for COPY, the source group for INSTALL, otherwise 0
+ * @param chunk the chunk for INSTALL, otherwise null
  */
 public record MoveCommand(Op op, int shardId, long number, int peerGroupId, ShardChunk chunk) {
     private static final int FIRST_CODE = 5;
     private static final Op[] OPS = Op.values();
 
-    /** The order gives the codes, which are in logs on disk: never change it, add at the end. */
+    /**
+     * The steps of a shard migration. Their order determines the opcodes in logs on disk, so never reorder the
+     * constants, and add new ones at the end.
+     */
     public enum Op {
-        /** From here on changes are noted. */
+        /** Makes the source group start recording the shard's changes. */
         COPY,
-        /** Nothing is served from here on. */
+        /** Makes the source group stop serving the shard. */
         FREEZE,
-        /** Takes a chunk in. */
+        /** Stores a chunk of the shard in the target group. */
         INSTALL,
-        /** Deletes what was moved. */
+        /** Deletes the migrated rows from the source group. */
         DROP
     }
 
-    /** Whether a command is one of these; it is read without its rest. */
+    /** Returns whether the bytes encode a migration command. Only the opcode is inspected. */
     public static boolean is(byte[] bytes) {
         return bytes.length > 0 && bytes[0] >= FIRST_CODE && bytes[0] < FIRST_CODE + OPS.length;
     }
 
-    /** Such as {@code freeze shard 3}; a chunk behind that is not read. */
+    /** Returns a summary such as {@code freeze shard 3}, without decoding the chunk that may follow. */
     static String text(byte[] bytes) {
         try {
             BytesReader in = new BytesReader(bytes);
@@ -59,7 +63,12 @@ public record MoveCommand(Op op, int shardId, long number, int peerGroupId, Shar
         return out.toBytes();
     }
 
-    /** @throws IllegalStateException if the bytes are not what {@link #encode} writes: the log is damaged or too new */
+    /**
+     * Decodes a migration command.
+     *
+     * @throws IllegalStateException if the bytes were not produced by {@link #encode}, which means that the log is
+     *     corrupt or was written by a newer release
+     */
     public static MoveCommand decode(byte[] bytes) {
         try {
             BytesReader in = new BytesReader(bytes);

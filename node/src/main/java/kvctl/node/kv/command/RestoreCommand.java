@@ -11,12 +11,14 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 
 /**
- * Rows of a backup as they stand in the log. Bytes: op (1), shard (varint), tag as {@link DeduplicatedCommand} has it, version and stamp (varints),
- * then up to the end key, value (each with its length as a varint), version and time to live (varints) of each row. There is room for
- * more codes of {@link MoveCommand} before these.
+ * The log command that restores rows from a backup. Encoding: opcode (1 byte), shard (varint), request id as described
+ * in {@link DeduplicatedCommand}, version and timestamp (varints). The rest of the command is the rows, each with its
+ * key and value (both preceded by their length as a varint), version and TTL (varints). The opcodes leave a gap for
+ * future {@link MigrationCommand} opcodes.
  *
- * @param keepsVersions true for the two codes of older releases, which are only decoded. Their rows keep the versions of the backup
- *     and produce no events. The first code has neither a stamp nor times to live.
+ * @param keepsVersions true for the two opcodes of older releases, which are decoded but no longer written. Their rows
+ *     keep the versions from the backup and produce no watch events. The first of these opcodes has neither a timestamp
+ *     nor TTLs.
  */
 public record RestoreCommand(
         int shardId, Request.Tag tag, long version, long stampMs, List<Response.Row> rows, boolean keepsVersions)
@@ -25,7 +27,7 @@ public record RestoreCommand(
     private static final int LEGACY_CODE_WITH_TTLS = 34;
     private static final int CODE = 36;
 
-    /** Most that lengths and version take. */
+    /** The bytes allowed per row for its encoded lengths and version, in addition to its key and value. */
     private static final int ROW_BYTES = 16;
 
     public static boolean is(byte[] bytes) {
@@ -33,8 +35,11 @@ public record RestoreCommand(
     }
 
     /**
-     * @param stampMs the shard's time if a row has an end, else 0
-     * @throws IllegalArgumentException with a line for the user if a row can't be in that shard; nothing was written
+     * Validates a restore request and encodes it as a log command.
+     *
+     * @param timestampMs the shard time if any row has a TTL, otherwise 0
+     * @throws IllegalArgumentException with a message for the user if the request is invalid, for example because a row
+     *     does not belong to the shard; nothing has been written
      */
     public static byte[] encode(Request.Restore restore, int shards, long stampMs) {
         String problem = DeduplicatedCommand.isSane(restore.tag())
@@ -78,7 +83,12 @@ public record RestoreCommand(
         return row.version() >= 1 && row.version() <= restore.version() ? null : "a key's version is above the shard's";
     }
 
-    /** @throws IllegalStateException if the bytes are not what {@link #encode} writes: the log is damaged or too new */
+    /**
+     * Decodes a restore command.
+     *
+     * @throws IllegalStateException if the bytes were not produced by {@link #encode}, which means that the log is
+     *     corrupt or was written by a newer release
+     */
     public static RestoreCommand decode(byte[] bytes) {
         try {
             BytesReader in = new BytesReader(bytes, 1, bytes.length);

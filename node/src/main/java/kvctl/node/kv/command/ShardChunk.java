@@ -7,18 +7,20 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
 
 /**
- * A piece of a shard on its way to another group, read from the state of one replica of the source (HAZARDS G6, G8, G14).
- * Immutable: nobody may change its arrays.
+ * A chunk of a shard that is migrating to another group, read from the state of one replica of the source group
+ * (HAZARDS G6, G8, G14). It is immutable, so callers must not modify its arrays.
  *
- * @param number of the configuration that moves the shard
- * @param before cursor at which the chunk begins; empty: the beginning
- * @param after cursor at which the next one begins; equal to {@code before} if the replica had nothing new
- * @param rows opaque, at least a CRC32C over them and all other fields
- * @param last the shard is frozen and this is the rest of it: whoever takes it in serves the shard
- * @param changesLeft changes at the source that are neither in this nor in earlier chunks, as far as the replica knows;
- *     {@link Integer#MAX_VALUE} while rows are still to come
- * @param copiedBytes of keys and values up to {@code after}, about
- * @param totalBytes of keys and values, about
+ * @param configNumber the number of the configuration that moves the shard
+ * @param startCursor the cursor at which this chunk starts; empty for the start of the shard
+ * @param endCursor the cursor at which the next chunk starts; equal to {@code startCursor} if the replica had nothing
+ *     new
+ * @param rows the opaque payload, which always starts with a CRC32C of the rest of the payload and all other fields
+ * @param isLast whether the shard is frozen and this chunk completes it, so that the group that installs it starts
+ *     serving the shard
+ * @param changesLeft the number of changes at the source that are in neither this nor an earlier chunk, as far as the
+ *     replica knows; {@link Integer#MAX_VALUE} while the initial rows are still being copied
+ * @param copiedBytes the approximate size of the keys and values up to {@code endCursor}
+ * @param totalBytes the approximate size of all keys and values in the shard
  */
 public record ShardChunk(
         int shardId,
@@ -30,10 +32,13 @@ public record ShardChunk(
         int changesLeft,
         long copiedBytes,
         long totalBytes) {
-    /** Room at the beginning of the rows. */
+    /** The number of bytes reserved for the checksum at the start of the payload. */
     public static final int CRC_BYTES = 4;
 
-    /** Fills in the CRC32C at the beginning of the rows; for whoever just made them. */
+    /**
+     * Writes the CRC32C into the start of the payload and returns this chunk. Only the code that has just created the
+     * chunk may call this method.
+     */
     public ShardChunk sealed() {
         int crc = crc();
         for (int i = 0; i < CRC_BYTES; i++) {
@@ -62,13 +67,18 @@ public record ShardChunk(
         out.varint(totalBytes);
     }
 
-    /** What {@link #read} reads. */
+    /** Encodes the chunk in the format that {@link #read} decodes. */
     public void write(BytesWriter out) {
         writeHead(out);
         out.bytes(rows);
     }
 
-    /** @throws ProtocolException if it is not what {@link #write} wrote: drop it and ask again */
+    /**
+     * Decodes a chunk and verifies its checksum.
+     *
+     * @throws ProtocolException if the bytes were not produced by {@link #write}; the caller should discard the chunk
+     *     and request it again
+     */
     public static ShardChunk read(BytesReader in) throws ProtocolException {
         int shardId = in.varint(Limits.SHARDS_MAX - 1);
         long number = in.varint();

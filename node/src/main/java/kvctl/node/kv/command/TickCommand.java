@@ -6,10 +6,11 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
 
 /**
- * An entry that only moves a shard's time on, so that keys end while nobody writes. Bytes: op (1), then the fields as varints.
+ * The log command that advances a shard's clock, so that keys expire even when there are no writes. Encoding: opcode (1
+ * byte), then the fields as varints.
  *
- * @param stampMs the shard's time when the leader proposed it
- * @param mostRows of ended keys that it deletes
+ * @param timestampMs the shard time at which the leader proposed the command
+ * @param maxRows the maximum number of expired keys to delete
  */
 public record TickCommand(int shardId, long stampMs, int mostRows) {
     private static final int CODE = 35;
@@ -27,7 +28,12 @@ public record TickCommand(int shardId, long stampMs, int mostRows) {
         return out.toBytes();
     }
 
-    /** @throws IllegalStateException if the bytes are not what {@link #encode} writes: the log is damaged or too new */
+    /**
+     * Decodes a tick command.
+     *
+     * @throws IllegalStateException if the bytes were not produced by {@link #encode}, which means that the log is
+     *     corrupt or was written by a newer release
+     */
     public static TickCommand decode(byte[] bytes) {
         try {
             BytesReader in = new BytesReader(bytes, 1, bytes.length);

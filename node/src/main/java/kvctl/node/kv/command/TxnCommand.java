@@ -9,10 +9,10 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Txn;
 
 /**
- * A transaction as it stands in the log. Bytes: op (1), shard (varint), tag as {@link DeduplicatedCommand} has it, stamp (varint), then what
- * {@link Txn#write} writes.
+ * The log command for a transaction. Encoding: opcode (1 byte), shard (varint), request id as described in
+ * {@link DeduplicatedCommand}, timestamp (varint), then the output of {@link Txn#write}.
  *
- * @param stampMs the shard's time when the leader proposed it
+ * @param timestampMs the shard time at which the leader proposed the command
  */
 public record TxnCommand(int shardId, Request.Tag tag, long stampMs, Txn txn) implements DeduplicatedCommand {
     private static final int CODE = 33;
@@ -21,7 +21,11 @@ public record TxnCommand(int shardId, Request.Tag tag, long stampMs, Txn txn) im
         return bytes.length > 0 && bytes[0] == CODE;
     }
 
-    /** @throws IllegalArgumentException with a line for the user if its tag makes no sense */
+    /**
+     * Encodes the transaction as a log command.
+     *
+     * @throws IllegalArgumentException with a message for the user if the request id is invalid
+     */
     public byte[] encode() {
         if (!DeduplicatedCommand.isSane(tag)) {
             throw new IllegalArgumentException("The transaction's tag makes no sense: " + tag + ".");
@@ -35,7 +39,12 @@ public record TxnCommand(int shardId, Request.Tag tag, long stampMs, Txn txn) im
         return out.toBytes();
     }
 
-    /** @throws IllegalStateException if the bytes are not what {@link #encode} writes: the log is damaged or too new */
+    /**
+     * Decodes a transaction command.
+     *
+     * @throws IllegalStateException if the bytes were not produced by {@link #encode}, which means that the log is
+     *     corrupt or was written by a newer release
+     */
     public static TxnCommand decode(byte[] bytes) {
         try {
             BytesReader in = new BytesReader(bytes, 1, bytes.length);

@@ -5,8 +5,9 @@ import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;
 
 /**
- * Gives all keys in the shards that a group serves a new version of at least {@code floor}, after the group was restored from a
- * checkpoint. Shards that already have this floor stay as they are. Bytes: op (1), floor (varint).
+ * The log command that gives all keys in the shards that a group serves a new version of at least {@code floor}, after
+ * the group was restored from a checkpoint. Shards that already have this floor are unchanged. Encoding: opcode (1
+ * byte), floor (varint).
  */
 public record VersionFloorCommand(long floor) {
     private static final int CODE = 38;
@@ -22,7 +23,12 @@ public record VersionFloorCommand(long floor) {
         return out.toBytes();
     }
 
-    /** @throws IllegalStateException if the bytes are not what {@link #encode} writes: the log is corrupt or too new */
+    /**
+     * Decodes a version floor command.
+     *
+     * @throws IllegalStateException if the bytes were not produced by {@link #encode}, which means that the log is
+     *     corrupt or was written by a newer release
+     */
     public static VersionFloorCommand decode(byte[] bytes) {
         try {
             BytesReader in = new BytesReader(bytes, 1, bytes.length);

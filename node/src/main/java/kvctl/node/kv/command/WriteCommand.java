@@ -9,17 +9,19 @@ import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Request;
 
 /**
- * A write as it stands in the log.
+ * The log command for a single put, append, delete or compare-and-set.
  *
- * <p>Bytes: {@link Op#logCode} (1), shard (varint), tag as {@link DeduplicatedCommand} has it, key (length as varint, bytes), the expected
- * version if the op has one (varint), then the value up to the end. About 20 bytes beyond key and value.
+ * <p>Encoding: {@link Op#logCode} (1 byte), shard (varint), request id as described in {@link DeduplicatedCommand}, key
+ * (preceded by its length as a varint), the expected version if the operation has one (varint), then the value
+ * (remaining bytes). The overhead beyond the key and value is about 20 bytes.
  */
 public record WriteCommand(int shardId, Request.Write write) implements DeduplicatedCommand {
     /**
-     * Makes the command of a request whose key and value are within the {@link Limits}.
+     * Encodes a write request as a log command. The key and value must be within the {@link Limits}.
      *
-     * @param shardId shard of the key
-     * @throws IllegalArgumentException with a line for the user if its tag makes no sense; nothing was written
+     * @param shardId the shard of the key
+     * @throws IllegalArgumentException with a message for the user if the request id is invalid; nothing has been
+     *     written
      */
     public static byte[] encode(Request.Write write, int shardId) {
         if (!DeduplicatedCommand.isSane(write.tag())) {
@@ -40,7 +42,12 @@ public record WriteCommand(int shardId, Request.Write write) implements Deduplic
         return out.toBytes();
     }
 
-    /** @throws IllegalStateException if the bytes are not what {@link #encode} writes: the log is damaged or too new */
+    /**
+     * Decodes a write command.
+     *
+     * @throws IllegalStateException if the bytes were not produced by {@link #encode}, which means that the log is
+     *     corrupt or was written by a newer release
+     */
     public static WriteCommand decode(byte[] bytes) {
         try {
             return read(new BytesReader(bytes));

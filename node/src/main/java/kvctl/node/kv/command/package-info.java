@@ -1,2 +1,5 @@
-/** What stands in the log of a group that has keys: writes, steps of moves with the pieces of shards, and restored rows. */
+/**
+ * The commands in the Raft log of a group that stores keys, and their binary encodings: writes, transactions, clock
+ * ticks, shard migration steps with their chunks, and restores from backups.
+ */
 package kvctl.node.kv.command;
