@@ -13,6 +13,7 @@ import kvctl.node.kv.command.WriteCommand;
 import kvctl.protocol.Request;
 import org.junit.jupiter.api.Test;
 
+/** Tests the binary encoding of the write and migration commands in the log. */
 class CommandTest {
     private static final int SHARD = 11;
     private static final Request.Tag TAG = new Request.Tag(1_700_000_000_000L, -5, 300, 298);
@@ -32,7 +33,7 @@ class CommandTest {
         }
     }
 
-    /** Logs on disk hold these bytes: a change needs a new operation code. */
+    /** Logs on disk contain these bytes, so any change to the write encoding requires a new opcode. */
     @Test
     void bytesOfACommandStayTheSame() {
         String toKey = "e30b" + "80d095ffbc31" + "fffffffffffffffb" + "ac02" + "02" + "036b6579";
@@ -44,7 +45,7 @@ class CommandTest {
                         "04" + toKey + "b960" + "76616c7565");
     }
 
-    /** As above. */
+    /** Logs on disk contain these bytes, so any change to the migration command encoding requires a new opcode. */
     @Test
     void bytesOfAMoveStayTheSame() {
         HexFormat hex = HexFormat.of();

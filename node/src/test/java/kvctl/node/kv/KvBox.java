@@ -18,7 +18,10 @@ import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
 import kvctl.storage.Tables;
 
-/** One replica's state machine on a disk in memory, fed with entries by hand. */
+/**
+ * A test fixture that runs one replica's {@link KvMachine} on an in-memory disk. Tests feed it log entries directly,
+ * without Raft.
+ */
 final class KvBox {
     static final int GROUP = 7;
     static final int SHARDS = 5;
@@ -35,7 +38,7 @@ final class KvBox {
     private long term = 1;
     private long nowMs;
 
-    /** Has all shards. */
+    /** Creates a replica whose group owns all shards. */
     KvBox() {
         this(KvMachine.SESSIONS_PER_SHARD);
     }
@@ -63,7 +66,7 @@ final class KvBox {
                 sessionsPerShard);
     }
 
-    /** The node's clock goes on. */
+    /** Advances the node's clock. */
     void pass(long ms) {
         nowMs += ms;
     }
@@ -84,7 +87,7 @@ final class KvBox {
         term = newTerm;
     }
 
-    /** Puts writes into the log one after the other and applies them in one batch. */
+    /** Appends the writes to the log in order and applies them in one batch. */
     List<Object> apply(Request.Write... writes) {
         return apply(entries(Arrays.asList(writes)));
     }
@@ -109,7 +112,7 @@ final class KvBox {
         return entries;
     }
 
-    /** Puts a command into the log and applies it. */
+    /** Appends one encoded command to the log and applies it. */
     Response applyOne(byte[] command) {
         return (Response) apply(entriesOf(List.of(command))).get(0);
     }
@@ -128,24 +131,27 @@ final class KvBox {
         return replies;
     }
 
-    /** Closes and opens the storage. */
+    /** Simulates a clean restart by closing and reopening the storage. */
     void restart() {
         storage.close();
         open();
     }
 
-    /** Loses power, which finds some tasks of the storage's second thread done. */
+    /**
+     * Simulates a power failure that occurs after {@code finishedTasks} tasks of the storage's background thread have
+     * completed, then reopens the storage.
+     */
     void crash(int finished) {
         disk.crash(finished);
         open();
     }
 
-    /** Has what was applied taken to the disk. */
+    /** Runs storage maintenance, which flushes the applied state to disk. */
     void maintain() {
         storage.maintain(0);
     }
 
-    /** Takes over the other one's state, in chunks. */
+    /** Installs a snapshot of another replica, transferred in chunks of {@code chunkBytes}. */
     void installFrom(KvBox other, int chunkBytes) {
         try (StateMachine.Source source = other.machine.openSnapshot()) {
             StateMachine.Sink sink = machine.receiveSnapshot(source.lastIncludedIndex(), source.lastIncludedTerm());
@@ -162,7 +168,7 @@ final class KvBox {
         return machine.get(shardOf(key), new Request.Get(bytes(key)));
     }
 
-    /** The value, or null. */
+    /** Returns the value of a key as a string, or null if the read returns no value. */
     String text(String key) {
         return get(key) instanceof Response.Value value ? string(value.value()) : null;
     }

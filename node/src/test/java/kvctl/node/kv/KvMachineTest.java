@@ -23,6 +23,7 @@ import kvctl.raft.Entry;
 import kvctl.storage.Tables;
 import org.junit.jupiter.api.Test;
 
+/** Tests the reads, writes, versions, deduplication and durability of a single {@link KvMachine}. */
 class KvMachineTest {
     private KvBox box = new KvBox();
 
@@ -145,7 +146,9 @@ class KvMachineTest {
         assertThat(rows[0]).as("sessions, and those of them that have a name").isBetween(3, 6);
     }
 
-    /** It would be the lowest, and the next to be forgotten. */
+    /**
+     * A session that started at the client's own time would be the lowest one, and therefore the next to be evicted.
+     */
     @Test
     void E1_aNamedWriteIsRememberedWhereAllSessionsAreAheadOfItsClock() {
         box = new KvBox(3);
@@ -246,7 +249,8 @@ class KvMachineTest {
         assertThat(small.applyOne(append(tag(20, 1), "{a}", "2"))).isEqualTo(written(3, 3, 4));
         assertExpired(small.applyOne(append(tag(10, 1), "{a}", "1")));
         assertThat(small.applyOne(append(tag(10, 1), "{b}", "1"))).isEqualTo(written(1, 1, 3));
-        // The random part decides between sessions of one millisecond, as an unsigned number.
+        // Sessions that started in the same millisecond are ordered by their random part, compared as an unsigned
+        // number.
         small.apply(
                 append(new Request.Tag(50, -1, 1, 1), "{a}", "4"),
                 append(new Request.Tag(50, 1, 1, 1), "{a}", "5"),

@@ -16,19 +16,22 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Random histories against a model that remembers everything. The stream of entries repeats writes, reorders them
- * within windows and delays copies until long after their answers. One replica applies it in random batches with
- * restarts and power cuts, another falls behind and gets snapshots.
+ * Compares the state machine with a simple reference model on random histories. The log contains duplicated writes,
+ * writes reordered within the session window, and duplicates that arrive long after the response. One replica applies
+ * the log in random batches, with restarts and power failures; another lags behind and installs snapshots.
  */
 class KvModelTest {
     private static final int CLIENTS = 5;
     private static final int KEYS = 9;
     private static final int STEPS = 400;
 
-    /** The first of them finds every planted bug that it can. */
+    /**
+     * The number of random seeds. The first seed alone detects every injected bug (mutant) that this test is able to
+     * detect.
+     */
     private static final int SEEDS = 8;
 
-    /** What a client knows of one of its writes. */
+    /** Identifies a write by its client, session, shard and sequence number. */
     private record Key(int client, long sessionMs, int shard, long seq) {}
 
     private static final class Client {
@@ -60,7 +63,7 @@ class KvModelTest {
         }
     }
 
-    /** The simplest thing that could be right: nothing is bounded but the number of sessions. */
+    /** The reference model: the simplest correct implementation, in which only the number of sessions is bounded. */
     private static final class Model {
         final int mostSessions;
         final TreeMap<String, byte[]> values = new TreeMap<>();
@@ -74,7 +77,7 @@ class KvModelTest {
             this.mostSessions = mostSessions;
         }
 
-        /** Null stands for SESSION_EXPIRED. */
+        /** Applies a write to the model and returns the expected response, or null if SESSION_EXPIRED is expected. */
         Response apply(Request.Write write, long index) {
             String key = KvBox.string(write.key());
             int shard = KvBox.shardOf(key);
@@ -206,7 +209,7 @@ class KvModelTest {
         check(follower, model, as);
     }
 
-    /** New writes into the air, some of them more than once. */
+    /** Adds a few random writes to the in-flight list, some of them more than once. */
     private void send(Random random) {
         for (int i = random.nextInt(6); i > 0; i--) {
             String key = "k" + random.nextInt(KEYS);
@@ -262,7 +265,10 @@ class KvModelTest {
         }
     }
 
-    /** Applies what the log has beyond the replica's state; every replica gives every entry the same reply. */
+    /**
+     * Applies the log entries that the replica is missing, and asserts that it produces the same responses as the
+     * leader did.
+     */
     private void catchUp(KvBox box, String as) {
         List<Applied> rest = log.subList((int) box.machine().lastApplied(), log.size());
         List<Object> replies = box.apply(rest.stream().map(Applied::entry).toList());

@@ -11,12 +11,18 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
 import org.junit.jupiter.api.Test;
 
-/** Log entries of release da4996ad replay to the state that da4996ad computed, so old and new replicas stay identical. */
+/**
+ * Verifies that log entries written by release da4996ad replay to the state that this release computed, so that old and
+ * new replicas stay identical.
+ */
 class LegacyLogTest {
-    /** Computed by release da4996ad for the entries below. */
+    /** The state hash that release da4996ad computed for the log entries in this test. */
     private static final long RELEASED_STATE_HASH = 8404354634298398660L;
 
-    /** Restores {a}1 with version 7 and raises the shard to 50; then restores {a}2 with version 8 and a TTL. */
+    /**
+     * Two restore commands in the legacy encodings. The first restores key {a}1 with version 7 and raises the shard
+     * version to 50; the second restores key {a}2 with version 8 and a TTL.
+     */
     private static final String[] RESTORES = {
         "20040100000000000003e9010032047b617d31017807", "22040100000000000003e90201320a047b617d32017908f403"
     };

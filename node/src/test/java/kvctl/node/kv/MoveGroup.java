@@ -7,7 +7,10 @@ import java.util.SortedSet;
 import kvctl.protocol.Response;
 import kvctl.raft.Entry;
 
-/** A group of two replicas with one log: one applies each entry at once, the other is behind and gets snapshots. */
+/**
+ * A test fixture for a group of two replicas that share one log. The leader applies each entry immediately; the other
+ * replica lags behind and sometimes installs snapshots.
+ */
 final class MoveGroup {
     final int id;
     final KvBox leader;
@@ -25,7 +28,7 @@ final class MoveGroup {
         return propose(List.of(command)).get(0);
     }
 
-    /** Applies commands in one batch. */
+    /** Appends the commands to the log, applies them on the leader in one batch and returns the responses. */
     List<Response> propose(List<byte[]> commands) {
         List<Entry> entries = leader.entriesOf(commands);
         List<Object> got = leader.apply(entries);
@@ -34,7 +37,7 @@ final class MoveGroup {
         return got.stream().map(Response.class::cast).toList();
     }
 
-    /** Restarts, power cuts, snapshots and catching up, at random. */
+    /** Randomly restarts or crashes a replica, installs a snapshot, or lets the lagging replica catch up. */
     void disturb(Random random) {
         KvBox box = random.nextBoolean() ? leader : lagging;
         switch (random.nextInt(12)) {
@@ -47,7 +50,10 @@ final class MoveGroup {
         catchUp(leader, Integer.MAX_VALUE, random);
     }
 
-    /** Applies up to so many more entries, in other batches than before; all replies are the same. */
+    /**
+     * Applies up to {@code maxEntries} missing entries to a replica in random batches, and verifies that the responses
+     * match the original ones.
+     */
     void catchUp(KvBox box, int entries, Random random) {
         int left = entries;
         while (box.machine().lastApplied() < log.size() && left > 0) {

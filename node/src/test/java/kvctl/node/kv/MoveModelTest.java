@@ -18,16 +18,19 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * A shard wanders between groups while it is written: chunks come from replicas that are behind, are lost, repeated and
- * reordered; every entry that ever was in a log turns up again in any group; replicas restart, lose power and get
- * snapshots. A machine whose shards never move says what is right.
+ * A randomized test that migrates a shard between groups while it is being written. Chunks are read from lagging
+ * replicas and are lost, duplicated and reordered; old migration commands are replayed in any group; replicas restart,
+ * lose power and install snapshots. A state machine whose shards never migrate serves as the reference.
  */
 class MoveModelTest {
     private static final int MOVED = KvBox.shardOf("{a}");
     private static final int STAYS = KvBox.shardOf("{b}");
     private static final int MOVES = 6;
 
-    /** The first two of them find every planted bug of shards and sessions. */
+    /**
+     * The number of random seeds. The first two seeds alone detect every injected bug (mutant) in the shard and session
+     * code.
+     */
     private static final int SEEDS = 10;
 
     private Random random;
@@ -35,7 +38,10 @@ class MoveModelTest {
     private KvBox never;
     private List<MoveGroup> groups;
     private final List<byte[]> steps = new ArrayList<>();
-    /** Drops that were not made yet; the way back waits for them. */
+    /**
+     * DROP commands that have not been applied yet. A shard cannot migrate back to a group until its old copy there has
+     * been dropped.
+     */
     private final List<Runnable> drops = new ArrayList<>();
 
     private final List<Request.Write> sent = new ArrayList<>();
@@ -122,7 +128,9 @@ class MoveModelTest {
         });
     }
 
-    /** Asks some replica for the next chunk, and installs one of those that came so far. */
+    /**
+     * Reads the next chunk from a random source replica, then installs randomly chosen chunks from those read so far.
+     */
     private void pull(MoveGroup from, MoveGroup to, long number, List<ShardChunk> flying) {
         KvBox target = to.any(random);
         ShardState state = target.machine().shard(MOVED);
@@ -143,7 +151,7 @@ class MoveModelTest {
         group.propose(step);
     }
 
-    /** A step that was taken before, here or elsewhere, turns up again (HAZARDS G9). */
+    /** Occasionally replays an earlier migration command in a random group (HAZARDS G9). */
     private void stale() {
         if (random.nextInt(3) > 0) {
             return;
@@ -153,13 +161,17 @@ class MoveModelTest {
         MoveGroup group = groups.get(random.nextInt(3));
         ShardState here = group.shard(MOVED);
         boolean taken = here.number() >= command.number();
-        // Only a group that went through that configuration, or was never part of it, can have its entries in the log.
+        // A configuration's commands can appear in the log only of a group that has already reached that configuration
+        // or was never involved in it.
         if (taken) {
             group.propose(step);
         }
     }
 
-    /** One or more writes, new and repeated, to a group that may serve them or not. */
+    /**
+     * Sends a few new or retried writes to a group that may or may not serve their shards, and checks the responses
+     * against the reference.
+     */
     private void write(MoveGroup owner) {
         List<Request.Write> writes = new ArrayList<>();
         for (int i = random.nextInt(4); i > 0; i--) {
@@ -206,7 +218,10 @@ class MoveModelTest {
         return write;
     }
 
-    /** Kind and version of a reply: group and index are of whoever executed it. */
+    /**
+     * Reduces a response to its kind and version, because the group id and log index depend on which group executed the
+     * write.
+     */
     private static String plain(Response reply) {
         if (reply instanceof Response.Written written) {
             return "written " + written.version();
@@ -216,7 +231,10 @@ class MoveModelTest {
         return reply.toString();
     }
 
-    /** HAZARDS G15, as far as state machines can see it. */
+    /**
+     * Asserts that at most one group serves the migrating shard. This is the part of HAZARDS G15 that is visible to the
+     * state machines.
+     */
     private void assertAtMostOneServes() {
         assertThat(groups.stream().filter(group -> group.leader.machine().serves(MOVED)))
                 .as(as)
@@ -238,7 +256,7 @@ class MoveModelTest {
         assertThat(((Response.Counted) counted).rows())
                 .as(as)
                 .isEqualTo(page.rows().size());
-        // The last tries of all clients come once more: nothing happens, except to those who are forgotten.
+        // Retry the most recent writes. None may take effect again, unless the shard has evicted its idempotency key.
         for (Request.Write write : sent.subList(Math.max(0, sent.size() - 40), sent.size())) {
             if (KvBox.shardOf(KvBox.string(write.key())) == MOVED) {
                 Response again = owner.propose(KvBox.command(write));
@@ -255,7 +273,7 @@ class MoveModelTest {
                         refused -> assertThat(refused.code()).isEqualTo(Response.Code.WRONG_GROUP));
     }
 
-    /** The moved shard's rows of one table. */
+    /** Returns the migrating shard's rows in one table, in hexadecimal. */
     private static Map<String, String> rows(KvBox box, String table) {
         Map<String, String> rows = new TreeMap<>();
         box.tables().table(table).scan(new Shard(MOVED).key(), (key, row) -> {
