@@ -20,7 +20,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
 import org.junit.jupiter.api.Test;
 
-/** A retry gets the original result, and a different write with the same request id is refused. */
+/** Verifies that a retry gets the original result, and that a different write with the same request id is rejected. */
 class RequestIdReuseTest {
     private static final int SHARD = KvBox.shardOf("{a}");
     private static final byte[] KEY = bytes("{a}k");
@@ -76,7 +76,8 @@ class RequestIdReuseTest {
 
     @Test
     void fingerprintsSurviveARestartASnapshotAndAShardMove() {
-        for (int seq = 9; seq > 0; seq--) { // Out of order, and more than a session's initial capacity.
+        for (int seq = 9; seq > 0; seq--) {
+            // Write out of order, and write more results than a session's initial capacity.
             box.applyOne(UpgradeCommand.wrap(command(put(tag(1, seq), "{a}k", "" + seq))));
         }
         box.restart();
@@ -123,7 +124,7 @@ class RequestIdReuseTest {
         assertThat(box.machine().isSure(put(tag(1, 2), "{a}k", "2"), SHARD)).isTrue();
     }
 
-    /** Fingerprints are on disk, so a change of the hash function would refuse true retries. */
+    /** Fingerprints are stored on disk, so changing the hash function would cause genuine retries to be rejected. */
     @Test
     void fingerprintsAreStable() {
         assertThat(differentWrites(ID, 1).stream()

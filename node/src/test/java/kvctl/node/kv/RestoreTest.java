@@ -22,7 +22,7 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import org.junit.jupiter.api.Test;
 
-/** Rows of a backup that are put back, and shards that are read as they were. */
+/** Tests restoring rows from a backup, and the point-in-time shard views from which backups are read. */
 class RestoreTest {
     private static final int SHARD = shardOf("{a}");
 

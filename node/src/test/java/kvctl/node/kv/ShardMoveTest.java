@@ -24,6 +24,7 @@ import kvctl.protocol.Response;
 import kvctl.raft.Entry;
 import org.junit.jupiter.api.Test;
 
+/** Tests the state machine commands that migrate a shard from one group to another. */
 class ShardMoveTest {
     private static final int SHARD = shardOf("{a}");
     private static final int MAX = 64 << 10;
@@ -72,7 +73,7 @@ class ShardMoveTest {
             assertThat(box.machine().shard(2).status()).isEqualTo(ShardState.Status.GONE);
             assertThat(box.machine().shard(2).number()).isZero();
             if (round == 0) {
-                box.apply(List.of(Entry.noop(1, 1))); // What was there from the beginning is in rows from here on.
+                box.apply(List.of(Entry.noop(1, 1))); // The first applied entry writes the rows of the initial shards.
             }
             box.restart();
         }
@@ -147,7 +148,7 @@ class ShardMoveTest {
     void G4_E2_aWriteAfterTheFreezeHasNoEffectAndLeavesNoTrace() {
         source.apply(append(tag(1, 1), "{a}", "x"));
         source.applyOne(KvMachine.copy(SHARD, 2, 2));
-        // In one batch, as when a write was proposed before the freeze was known.
+        // Apply both in one batch, as happens when a write is proposed before the freeze has been applied.
         List<Object> replies = source.apply(source.entriesOf(
                 List.of(KvMachine.freeze(SHARD, 2), KvBox.command(append(tag(1, 2), "{a}", "y")))));
         assertWrongGroup(replies.get(1));
@@ -155,7 +156,7 @@ class ShardMoveTest {
         assertWrongGroup(target.applyOne(append(tag(1, 2), "{a}", "y")));
         move();
         assertWrongGroup(source.applyOne(append(tag(1, 2), "{a}", "y")));
-        // Refused at the source means: not applied, so that the target may.
+        // A rejection by the source group means that the write was not applied, so the target group may apply it.
         assertThat(target.applyOne(append(tag(1, 2), "{a}", "y"))).isInstanceOf(Response.Written.class);
         assertThat(target.text("{a}")).isEqualTo("xy");
     }
@@ -218,7 +219,7 @@ class ShardMoveTest {
         KvBox to = new KvBox(2, 2, new TreeSet<>());
         from.apply(append(tag(10, 1), "{a}", "1"), append(tag(20, 1), "{a}", "2"));
         from.applyOne(KvMachine.copy(SHARD, 2, 2));
-        // The rows are copied with session 10 in them; then it is pushed out.
+        // The first chunk includes session 10, which the next write then evicts at the source.
         to.applyOne(KvMachine.install(from.machine().chunk(SHARD, 2, START, MAX), KvBox.GROUP));
         from.apply(append(tag(30, 1), "{a}", "3"));
         from.applyOne(KvMachine.freeze(SHARD, 2));
@@ -277,7 +278,10 @@ class ShardMoveTest {
         assertThat(target.text("{a}new0")).isEqualTo("w");
     }
 
-    /** A move may be paused for days, and the same few keys written all the time. */
+    /**
+     * The change log must stay bounded, because a migration may be paused for days while the same few keys are written
+     * continuously.
+     */
     @Test
     void A1_whatIsTouchedOftenIsNotedOnce() {
         source.apply(put(tag(1, 1), "{a}1", "x"));
@@ -295,7 +299,10 @@ class ShardMoveTest {
         assertThat(target.text("{a}4")).isEqualTo("v499");
     }
 
-    /** A chunk may come from a replica of either version: the key, the new session, and the one that went for it. */
+    /**
+     * Chunks may come from replicas of releases with or without idempotency keys, so both must number changes alike.
+     * Each write here records three changes: the key, the new session and the evicted session.
+     */
     @Test
     void G6_changesHaveTheNumbersThatVersionsWithoutNamesGiveThem() {
         KvBox box = new KvBox(1);
@@ -396,7 +403,7 @@ class ShardMoveTest {
         target.applyOne(KvMachine.copy(SHARD, 3, KvBox.GROUP));
         target.applyOne(KvMachine.freeze(SHARD, 3));
         byte[] back = KvMachine.install(target.machine().chunk(SHARD, 3, START, MAX), 2);
-        // The way back waits for the drop.
+        // The shard cannot migrate back until its old copy has been dropped.
         assertConflict(source.applyOne(back));
         assertState(source, ShardState.Status.FROZEN, 2, 2);
         source.applyOne(KvMachine.drop(SHARD, 2));
@@ -405,7 +412,7 @@ class ShardMoveTest {
         assertConflict(source.applyOne(KvMachine.freeze(SHARD, 2)));
         assertConflict(source.applyOne(KvMachine.copy(SHARD, 2, 2)));
         assertThat(source.text("{a}")).isEqualTo("xy");
-        // Sessions that were in memory in the shard's earlier life here are not asked.
+        // Sessions that were cached when this group previously owned the shard must not be used.
         assertThat(((Response.Written) source.applyOne(append(tag(1, 2), "{a}", "y"))).version())
                 .isEqualTo(2);
         assertThat(source.text("{a}")).isEqualTo("xy");
@@ -495,7 +502,7 @@ class ShardMoveTest {
             last = chunk.last();
         }
         assertThat(sizes).filteredOn(size -> size > 3 << 20).hasSize(1);
-        // A session's row is one, and may be larger, too.
+        // A session row cannot be split either, so it may also exceed the chunk size limit.
         assertThat(sizes).filteredOn(size -> size > 4000).hasSize(1);
     }
 
@@ -531,7 +538,7 @@ class ShardMoveTest {
         assertThat(source.machine().chunk(shardOf("{b}"), 1, START, MAX)).isNull();
     }
 
-    /** Brings what is left of the frozen shard to the target. */
+    /** Installs the remaining chunks of the frozen shard in the target group. */
     private void move() {
         while (!target.machine().serves(SHARD)) {
             assertThat(target.applyOne(KvMachine.install(chunk(cursor()), KvBox.GROUP)))
@@ -551,7 +558,10 @@ class ShardMoveTest {
         return source.machine().chunk(SHARD, 2, cursor, maxBytes);
     }
 
-    /** Hash of the target's shard, its status among it, without the applied index. */
+    /**
+     * Returns a hash of the target's keys, sessions and shard metadata (including the status), but not of its last
+     * applied index.
+     */
     private long state() {
         long[] hash = {1};
         for (String table : List.of("kv", "sessions", "shards")) {

@@ -21,7 +21,7 @@ import kvctl.protocol.Txn;
 import kvctl.raft.Entry;
 import org.junit.jupiter.api.Test;
 
-/** Transactions, ends and events at their limits. */
+/** Tests the limits and edge cases of transactions, key expiry and watch events. */
 class TxnLimitsTest {
     private static final int SHARD = KvBox.shardOf("{a}");
     private static final byte[] KEY = bytes("{a}");
@@ -58,7 +58,9 @@ class TxnLimitsTest {
         assertThat(box.machine().clocks().due()).containsExactly(SHARD);
     }
 
-    /** Rows that were deleted stay in the way of a scan until they are on the disk. */
+    /**
+     * Deleted rows slow down scans until they are flushed to disk, so the expiry sweep must not scan over them again.
+     */
     @Test
     void T3_theLastRowsOfOneEndAreAsCheapToDeleteAsTheFirst() {
         for (int i = 0; i < 30; i++) {
@@ -70,7 +72,9 @@ class TxnLimitsTest {
         assertThat(box.machine().keys(SHARD)).isZero();
     }
 
-    /** The processor time of one among so many ticks that are applied together. */
+    /**
+     * Applies the given number of tick commands in one batch and returns the average CPU time per tick, in nanoseconds.
+     */
     private long tickNs(int ticks) {
         List<Entry> entries =
                 box.entriesOf(Collections.nCopies(ticks, box.machine().clocks().tick(SHARD, 4)));

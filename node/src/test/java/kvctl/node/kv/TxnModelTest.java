@@ -20,8 +20,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Random transactions, plain writes and ticks on a shard that moves back and forth, with restarts, power cuts and snapshots. A map
- * from which ended keys go at once says what is right.
+ * Applies random transactions, plain writes and clock ticks to a shard that migrates back and forth, with restarts,
+ * power failures and snapshots. The reference model is a map from which expired keys are removed immediately.
  */
 class TxnModelTest {
     private static final int SHARD = KvBox.shardOf("{a}");
@@ -102,7 +102,10 @@ class TxnModelTest {
         }
     }
 
-    /** Some stamps are older than the shard's time, as those of a new leader may be. */
+    /**
+     * Returns a random timestamp and advances the model's clock to it. Some timestamps are older than the shard clock,
+     * as those of a new leader can be.
+     */
     private long stamp() {
         long stampMs = Math.max(1, timeMs + random.nextInt(30) - 5);
         timeMs = Math.max(timeMs, stampMs);
@@ -145,7 +148,7 @@ class TxnModelTest {
         }
     }
 
-    /** Adds one, and says whether it holds. */
+    /** Adds a random condition to the list and returns whether it holds in the model. */
     private boolean condition(List<Txn.Condition> conditions) {
         String name = key();
         byte[] key = bytes(name);
@@ -178,7 +181,11 @@ class TxnModelTest {
         };
     }
 
-    /** @return false if the write can't be made */
+    /**
+     * Applies a write to the given model state.
+     *
+     * @return false if the write fails
+     */
     private boolean apply(Txn.Write write, Map<String, Held> keys) {
         String key = string(write.key());
         Held old = keys.get(key);

@@ -26,6 +26,7 @@ import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
 import org.junit.jupiter.api.Test;
 
+/** Verifies that {@link ShardMigrator} does no work while no shard is migrating. */
 class MigratorTest {
     private static final int SHARDS = 4_096;
     private static final int GROUP = 1;
@@ -67,7 +68,10 @@ class MigratorTest {
         migrator.tick(nowMs);
     }
 
-    /** It is called after every turn of the loop, so it must cost nothing, however many shards there are. */
+    /**
+     * The migrator is called after every event-loop iteration, so an idle call must be cheap regardless of the number
+     * of shards.
+     */
     @Test
     void shardsAreNotLookedAtWhileNothingMoves() {
         KvMachine machine = new KvMachine(

@@ -9,6 +9,7 @@ import kvctl.protocol.Request;
 import kvctl.text.Bytes;
 import org.junit.jupiter.api.Test;
 
+/** Tests the human-readable summaries of log commands. */
 final class CommandTextTest {
     private static String text(Op op, byte[] key, byte[] value) {
         return CommandText.of(WriteCommand.encode(Request.Write.of(op, new Request.Tag(1, 2, 3, 1), key, 7, value), 5));
