@@ -13,9 +13,10 @@ import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 
 /**
- * Breaks processes, disks and links at the rates that {@link FaultRates} and {@link LinkFaults} have drawn for a seed, and
- * puts everything right again at the end. The same for one group and for a whole cluster; what is different is
- * {@link Target}'s. What it did is in a {@link FaultSchedule}, and can be done again, in whole or in part.
+ * Injects random faults into simulated processes, disks and network links at the rates given by {@link FaultRates} and
+ * {@link LinkFaults}, and repairs all of them when it is stopped. It works on a single Raft group or on a whole
+ * cluster; {@link Target} hides the differences. Injected faults are recorded in a {@link FaultSchedule}, which can be
+ * replayed completely or in part.
  */
 public final class Chaos {
     private static final int SOON_MS = 50;
@@ -25,7 +26,7 @@ public final class Chaos {
     private static final int SLOW_DISK_US = 20_000;
     private static final ToLongFunction<RandomGenerator> DOWN_US = Fault.about(SOON_MS, LATER_MS);
 
-    /** What is broken. */
+    /** The simulated system, a Raft group or a whole cluster, into which faults are injected. */
     public interface Target {
         List<Integer> nodeIds();
 
@@ -33,28 +34,37 @@ public final class Chaos {
 
         SimNetwork<?> network();
 
-        /** Somebody who leads, 0 if nobody does. */
+        /** Returns the id of a node that is currently a leader, or 0 if there is none. */
         int leader(RandomGenerator dice);
 
         void crash(int nodeId);
 
-        /** Crashes a process and takes back what its disk has promised; null if data would not survive that. */
+        /**
+         * Creates a fault that crashes a node and discards writes that its disk had reported as durable. May return
+         * null if the rollback would lose committed data.
+         */
         Fault rollBack(int nodeId, RandomGenerator dice);
 
-        /** One of the next writes fails, and ends the process. */
+        /** Creates a fault that makes one of the node's next disk writes fail, which terminates its process. */
         Fault breakDisk(int nodeId, RandomGenerator dice);
 
-        /** What to do when a broken disk has ended a process. */
+        /** Sets the handler that is called after a disk error has terminated a process. */
         void onDiskFailure(Consumer<SimProcess> reaction);
 
-        /** A save takes so long in the mean; 0 is as long as usual. */
+        /** Sets the mean latency of a durable write on the node's disk. A value of 0 restores the default latency. */
         void diskLatency(int nodeId, long meanUs);
 
-        /** Asks for another leader; null if there is nobody to ask. */
+        /**
+         * Creates an action that requests a leadership transfer, or returns null if there is no leader to send the
+         * request to.
+         */
         Fault transfer(RandomGenerator dice);
     }
 
-    /** Is told what is in force; each beginning has one end, or the end of the chaos. */
+    /**
+     * Receives a callback when a fault becomes active and when it ends. Every start is matched by exactly one end,
+     * unless fault injection stops first.
+     */
     public interface Watcher {
         void begins(Fault.Kind kind);
 
@@ -62,9 +72,9 @@ public final class Chaos {
     }
 
     /**
-     * What to do again.
+     * Selects the faults of an earlier run that are to be replayed.
      *
-     * @param kept numbers of the timetable
+     * @param faultNumbers the numbers, in {@code schedule}, of the faults to inject; all others are skipped
      */
     public record Again(FaultSchedule timetable, Set<Integer> kept) {}
 
@@ -84,7 +94,7 @@ public final class Chaos {
     private final RandomGenerator random;
     private final FaultSchedule timetable;
 
-    /** Null: faults are drawn, and written down. */
+    /** The numbers of the faults to replay, or null if faults are generated at random and recorded in the schedule. */
     private final Set<Integer> kept;
 
     private final TreeMap<Integer, Iterator<Long>> restartsUs = new TreeMap<>();
@@ -94,15 +104,16 @@ public final class Chaos {
     private boolean over;
     private int count;
 
-    /** Draws what it does from the simulation's seed. */
+    /** Creates an injector that generates random faults from the simulation's seed. */
     public Chaos(Simulation simulation, Target target, LinkFaults links, FaultRates faults) {
         this(simulation, target, links, faults, null);
     }
 
     /**
-     * Does again what another chaos did; links and faults must be the same.
+     * Creates an injector that can replay the faults of an earlier run. The link faults and fault rates must be the
+     * same as in that run.
      *
-     * @param again null: draws
+     * @param replay the faults to replay, or null to generate random faults
      */
     public Chaos(Simulation simulation, Target target, LinkFaults links, FaultRates faults, Again again) {
         this.simulation = simulation;
@@ -114,22 +125,22 @@ public final class Chaos {
         this.kept = again == null ? null : Set.copyOf(again.kept());
     }
 
-    /** Whoever wants to know what is in force. */
+    /** Sets the listener that is notified when faults start and end. */
     public void watch(Watcher newWatcher) {
         watcher = newWatcher;
     }
 
-    /** What was done so far, or what is done again. */
+    /** Returns the schedule of the faults injected so far or, during a replay, the schedule being replayed. */
     public FaultSchedule timetable() {
         return timetable;
     }
 
-    /** Faults injected so far, those of links not counted. */
+    /** Returns the number of faults injected so far, excluding per-message link faults. */
     public int count() {
         return count;
     }
 
-    /** Gives every process a clock of its own; before they are started. */
+    /** Gives every process a random clock drift and offset. Must be called before the processes are started. */
     public void setClocks() {
         RandomGenerator clocks = simulation.random("clocks");
         double most = faults.clockDrift();
@@ -163,7 +174,7 @@ public final class Chaos {
         every(faults.transferMs(), () -> target.transfer(random));
     }
 
-    /** Heals everything: links, disks and processes. */
+    /** Stops injecting faults, heals all links, restores disk latencies, and restarts or resumes every process. */
     public void end() {
         over = true;
         target.onDiskFailure(SimProcess::start);
@@ -180,9 +191,12 @@ public final class Chaos {
         }
     }
 
-    // --- when ---
+    // --- scheduling ---
 
-    /** A fault that holds from now to the end, if the seed has drawn it; false if it does not, or is left out. */
+    /**
+     * Registers a fault that stays active for the rest of the run, and returns true if the caller should apply it.
+     * Returns false if the fault is not enabled for this seed or is excluded from the replay.
+     */
     public boolean stands(Fault.Kind kind, boolean isDrawn, String text) {
         if (!isDrawn) {
             return false;
@@ -199,15 +213,19 @@ public final class Chaos {
     }
 
     /**
-     * Draws and does something at random times until the chaos ends, and counts it as a fault; never if {@code meanMs} is 0.
+     * Injects a fault from {@code generator} at random intervals until fault injection stops, and counts each one. Does
+     * nothing if {@code meanMs} is 0.
      *
-     * @param drawn may return null: nothing to do
+     * @param generator may return null to skip an injection
      */
     public void every(int meanMs, Supplier<Fault> drawn) {
         every(random, meanMs, drawn);
     }
 
-    /** The same with dice of its own, which leaves what all others draw as it is. */
+    /**
+     * Injects faults at random intervals using a separate random generator, so that the random sequence of the other
+     * fault types is not affected.
+     */
     public void every(RandomGenerator dice, int meanMs, Supplier<Fault> drawn) {
         if (kept != null) {
             again(timetable.stream(streams++).iterator());
@@ -222,7 +240,10 @@ public final class Chaos {
         });
     }
 
-    /** Passes every time of the stream, also those at which nothing is to be done: so the order of all events is the same. */
+    /**
+     * Replays a recorded series of faults. An event is scheduled for every recorded time, even if its fault is skipped,
+     * so that the order of all simulation events matches the original run.
+     */
     private void again(Iterator<FaultSchedule.Firing> stream) {
         if (!stream.hasNext()) {
             return;
@@ -275,7 +296,7 @@ public final class Chaos {
         }
     }
 
-    /** A part of a fault, and since when. */
+    /** A step of a fault that is currently active, and the virtual time at which it started. */
     private record InForce(FaultSchedule.Firing firing, int part, long sinceUs) {}
 
     private void ended(InForce fault) {
@@ -290,7 +311,7 @@ public final class Chaos {
         simulation.trace().comment(simulation.nowUs(), () -> what);
     }
 
-    /** Unless the chaos ends before. */
+    /** Schedules a repair action, which is skipped if fault injection has stopped by then. */
     private void later(long us, Runnable repair) {
         simulation.after(us, () -> {
             if (!over) {
@@ -317,9 +338,9 @@ public final class Chaos {
         });
     }
 
-    // --- what ---
+    // --- fault types ---
 
-    /** The nodes in any order. */
+    /** Returns the node ids in random order. */
     public List<Integer> shuffled() {
         List<Integer> order = new ArrayList<>(target.nodeIds());
         for (int i = order.size() - 1; i > 0; i--) {
@@ -328,7 +349,7 @@ public final class Chaos {
         return order;
     }
 
-    /** Names of nodes, as people write them. */
+    /** Formats the display names of the given nodes as a comma-separated list, sorted by node id. */
     public String names(List<Integer> nodeIds) {
         return nodeIds.stream()
                 .sorted()
@@ -336,7 +357,10 @@ public final class Chaos {
                 .collect(Collectors.joining(","));
     }
 
-    /** A leader in half of the cases: that is where it hurts. */
+    /**
+     * Picks the node that a fault will hit. Half of the time it picks a leader, because faults on leaders are the most
+     * disruptive.
+     */
     private int victim() {
         int leader = target.leader(random);
         return leader != 0 && random.nextBoolean()
@@ -351,9 +375,9 @@ public final class Chaos {
     }
 
     /**
-     * A process is down for a while.
+     * Creates a fault step that terminates a process and restarts it after a random downtime.
      *
-     * @param ends ends it; false if that can't be done
+     * @param terminate terminates the process, or returns false if that is not possible
      */
     public static Fault.Part down(int nodeId, Predicate<Target> ends) {
         return new Fault.Part(on -> ends.test(on) ? () -> start(on.process(nodeId)) : null, DOWN_US);

@@ -11,15 +11,15 @@ import kvctl.raft.Entry;
 import kvctl.raft.ReadFreshness;
 
 /**
- * What the clients of one group were told, against what is applied. Commands begin with an id of eight bytes that is
- * used once.
+ * Checks the results that clients of one Raft group received against the entries that were actually applied. Every
+ * command starts with a unique 8-byte id.
  */
 final class ClientResultChecker {
     private final Map<Long, Long> appliedAt = new HashMap<>();
     private final Set<Long> neverToBeApplied = new HashSet<>();
-    /** By time in us: highest index that was acknowledged by then. */
+    /** Maps a virtual time in microseconds to the highest log index that had been acknowledged to a client by then. */
     private final TreeMap<Long, Long> acknowledgedAt = new TreeMap<>();
-    /** By node: how much was applied where it said that its state may be read. */
+    /** Maps a node id to its applied index at the last time the node reported its state as readable. */
     private final Map<Integer, Long> shown = new HashMap<>();
 
     private long lastId;
@@ -29,7 +29,7 @@ final class ClientResultChecker {
     private long unknown;
     private long refused;
 
-    /** A new command of {@code size} bytes, eight at least. */
+    /** Creates a command with a new unique id. The command has {@code size} bytes, but at least 8. */
     byte[] command(int size) {
         return ByteBuffer.allocate(Math.max(size, Long.BYTES))
                 .putLong(0, ++lastId)
@@ -40,32 +40,38 @@ final class ClientResultChecker {
         return ByteBuffer.wrap(command).getLong();
     }
 
-    /** Highest index of a proposal that was answered. */
+    /** Returns the highest log index of any proposal that was acknowledged to a client. */
     long acknowledged() {
         return acknowledged;
     }
 
-    /** Proposals answered as done. */
+    /** Returns the number of proposals that completed successfully. */
     long proposals() {
         return proposals;
     }
 
-    /** Reads granted. */
+    /** Returns the number of linearizable reads that were granted. */
     long reads() {
         return reads;
     }
 
-    /** Proposals with unknown outcome, those of crashed nodes not included. */
+    /**
+     * Returns the number of proposals that failed with an unknown outcome, excluding those pending on nodes that
+     * crashed.
+     */
     long unknown() {
         return unknown;
     }
 
-    /** Proposals and reads that definitely failed. */
+    /** Returns the number of proposals that definitely failed. */
     long refused() {
         return refused;
     }
 
-    /** An entry is applied for the first time anywhere. */
+    /**
+     * Records that an entry was applied for the first time on any replica. Checks that its command was neither applied
+     * before nor reported as definitely failed.
+     */
     void applied(Entry entry) {
         if (entry.kind() != Entry.Kind.COMMAND || entry.command().length < Long.BYTES) {
             return;
@@ -82,7 +88,7 @@ final class ClientResultChecker {
                 entry.index());
     }
 
-    /** A proposal is answered as done. */
+    /** Checks that a proposal reported as successful was applied at the reported index and received its own reply. */
     void done(byte[] command, long index, Object reply, long nowUs) {
         proposals++;
         if (index > acknowledged) {
@@ -115,7 +121,10 @@ final class ClientResultChecker {
         neverToBeApplied.add(id(command));
     }
 
-    /** A read that began when {@code before} was acknowledged is granted at {@code index}. */
+    /**
+     * Checks that a granted read is linearizable: its read index must already be applied and must be at least the
+     * highest index that was acknowledged when the read started.
+     */
     void read(long before, long index, long lastApplied) {
         reads++;
         InvariantChecker.require(
@@ -127,7 +136,10 @@ final class ClientResultChecker {
                 before);
     }
 
-    /** What a replica says of its state, which may be read as it is (HAZARDS C4, C10). */
+    /**
+     * Checks the freshness that a replica reports for local reads. Its readable state must never move backwards, and
+     * must include every write acknowledged before the reported age (HAZARDS C4, C10).
+     */
     void looked(int nodeId, ReadFreshness recency, long lastApplied, long nowUs) {
         if (recency.isWhole()) {
             Long before = shown.put(nodeId, lastApplied);

@@ -7,19 +7,21 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * Delta debugging: leaves out what is not needed for a failure, in ever smaller runs of neighbours and at last one by one.
+ * Minimizes a failing input by delta debugging, and holds the result. It removes ever smaller ranges of adjacent
+ * elements, and finally single elements, as long as the failure still occurs.
  *
- * @param left what is still needed, in order
- * @param tries sets that were tried
- * @param isMinimal without any single one of {@code left} nothing fails; false if the tries came to their end before
+ * @param remaining the elements that could not be removed, in their original order
+ * @param attempts the number of subsets that were tested
+ * @param isMinimal true if removing any single remaining element makes the failure disappear; false if the attempt
+ *     limit was reached first
  */
 public record DeltaDebugger(List<Integer> left, int tries, boolean isMinimal) {
     /**
-     * Tries.
+     * Searches for a minimal subset of {@code all} that still fails.
      *
-     * @param all a set that fails
-     * @param fails the same answer for the same set
-     * @param triesMax at least 1
+     * @param all a set of elements that is known to fail
+     * @param fails tests whether a subset fails; must be deterministic
+     * @param maxAttempts the maximum number of subsets to test, at least 1
      */
     public static DeltaDebugger of(List<Integer> all, Predicate<Set<Integer>> fails, int triesMax) {
         List<Integer> left = List.copyOf(all);

@@ -10,9 +10,12 @@ import kvctl.raft.Invariant;
 import kvctl.raft.Members;
 import kvctl.raft.Store;
 
-/** The content of a simulated disk at one instant: for each group its promise, its log and its applied state. */
+/** The contents of a simulated disk at one point in time: the hard state, log and applied state of each Raft group. */
 final class DiskImage {
-    /** One commit of a {@link Store.Save} or of an apply, by what it changed. Absent parts are null. */
+    /**
+     * The changes that one disk commit, either a {@link Store.Save} or an apply, makes to a Raft group. Components that
+     * did not change are null, or empty in the case of the entries.
+     */
     record Change(
             int groupId,
             HardState hardState,
@@ -46,20 +49,23 @@ final class DiskImage {
         }
     }
 
-    /** One group. */
+    /** The hard state, log and applied state of one Raft group. */
     static final class Group {
         HardState hardState = HardState.INITIAL;
         Store.LogStart start = Store.LogStart.BEGINNING;
         final ArrayList<Entry> entries = new ArrayList<>();
         SimMachine.State state = SimMachine.State.EMPTY;
-        /** As of the state; null if nothing was applied. */
+        /** The membership as of the applied state, or null if none has been applied. */
         Members members;
 
         long lastIndex() {
             return start.index() + entries.size();
         }
 
-        /** Term of the entry at {@code index}, the log's start included; -1 where the log does not reach. */
+        /**
+         * Returns the term of the entry at {@code index}, which may also be the index of the log start. Returns -1 if
+         * the index is outside the log.
+         */
         long term(long index) {
             if (index == start.index()) {
                 return start.term();
@@ -73,7 +79,10 @@ final class DiskImage {
             return term(lastIndex());
         }
 
-        /** Those that the newest entry names, or else the state; null if neither does. */
+        /**
+         * Returns the membership from the newest membership entry in the log, falling back to that of the applied
+         * state. Returns null if there is neither.
+         */
         Members latestMembers() {
             for (int i = entries.size() - 1; i >= 0; i--) {
                 if (entries.get(i).kind() == Entry.Kind.MEMBERS) {

@@ -3,9 +3,9 @@ package kvctl.sim;
 import java.util.Arrays;
 
 /**
- * What is going to happen, ordered by time and, at one time, by the order in which it was added: a binary heap in arrays,
- * because a run passes millions of events. Both orders are in one number, so a run ends after 2.4 hours of virtual time or
- * a billion events, whichever comes first.
+ * A priority queue of pending simulation events, ordered by time and then by insertion order. It is an array-based
+ * binary heap because a run processes millions of events. The time and the sequence number are packed into one
+ * {@code long}, which limits a run to 2.4 hours of virtual time or about a billion events, whichever comes first.
  */
 final class EventQueue {
     private static final int SEQUENCE_BITS = 30;
@@ -19,7 +19,7 @@ final class EventQueue {
         return size == 0;
     }
 
-    /** Time of the next event; only if there is one. */
+    /** Returns the time of the next event. The queue must not be empty. */
     long nextUs() {
         return keys[0] >>> SEQUENCE_BITS;
     }
@@ -47,7 +47,7 @@ final class EventQueue {
         actions[hole] = action;
     }
 
-    /** Takes the next event out; only if there is one. */
+    /** Removes and returns the next event. The queue must not be empty. */
     Runnable remove() {
         Runnable next = actions[0];
         int last = --size;

@@ -5,63 +5,68 @@ import java.util.function.ToLongFunction;
 import java.util.random.RandomGenerator;
 
 /**
- * Something that a seed has drawn to be done, to whom. It names nodes and numbers and holds nothing of the run that drew it,
- * so that another run can do it again.
+ * A randomly generated fault and the nodes that it affects. It holds only node ids and numeric parameters, not
+ * references to the run that generated it, so that another run can replay it.
  *
- * @param text for people, in few words
- * @param parts done one after the other, at one instant
+ * @param description a short human-readable description
+ * @param steps the steps of the fault, applied in order at the same virtual time
  */
 public record Fault(Kind kind, String text, List<Part> parts) {
-    /** What a deed returns that needs no end, or has one of its own. */
+    /** Returned by an {@link Action} that needs no repair, or that arranges its own. */
     public static final Runnable NO_END = () -> {};
 
-    /** What can be done. */
+    /** The types of fault that the simulator can inject. */
     public enum Kind {
-        /** A process ends at once, and is started again later. */
+        /** A process is killed and restarted later. */
         KILL("kill"),
-        /** All processes end at once. */
+        /** All processes are killed at the same time. */
         POWER_CUT("power-cut"),
-        /** A process ended, and of the writes that it had not synced some are lost. */
+        /** A process terminated and lost some of the writes that it had not yet synced. */
         LOST_WRITES("lost-writes"),
-        /** A disk comes back older than it promised; in force until no replica is forgetful any more. */
+        /**
+         * A disk loses writes that it had reported as durable. The fault is active until all replicas have recovered.
+         */
         ROLLBACK("rollback"),
-        /** A write or sync fails and ends the process; in force until that is started again. */
+        /** A write or sync fails and terminates the process. The fault is active until the process is restarted. */
         DISK_ERROR("disk-error"),
-        /** Saves take long. */
+        /** Durable writes to a disk have a high latency. */
         SLOW_DISK("slow-disk"),
-        /** A disk has no room, or nearly none. */
+        /** A disk is full or nearly full. */
         FULL_DISK("full-disk"),
-        /** A process stands still. */
+        /** A process is paused. */
         PAUSE("pause"),
-        /** Clocks run fast or slow. */
+        /** The clocks of the processes run fast or slow. */
         CLOCK("clock"),
-        /** Two sides that do not reach each other. */
+        /** The network is split into two sides that cannot reach each other. */
         PARTITION("partition"),
-        /** Two sides, and one node that reaches both. */
+        /** The network is split into two sides, but one node can reach both. */
         BRIDGE("bridge"),
-        /** One node that reaches nobody. */
+        /** One node is cut off from all other nodes. */
         ISOLATE("isolate"),
-        /** Links that are cut in one direction. */
+        /** Some links are cut in one direction only. */
         ONE_WAY("one-way"),
-        /** Messages are late. */
+        /** Messages between nodes are delayed. */
         DELAY("delay"),
-        /** Messages are lost. */
+        /** Messages between nodes are dropped. */
         DROP("drop"),
-        /** Messages arrive twice. */
+        /** Messages between nodes are delivered twice. */
         DUPLICATE("duplicate"),
-        /** Messages overtake each other. */
+        /** Messages between nodes are delivered out of order. */
         REORDER("reorder"),
-        /** Some messages are late by many election timeouts. */
+        /** Some messages are delayed by several election timeouts. */
         LATE("late"),
-        /** Old messages arrive again. */
+        /** Old messages are delivered again. */
         REPLAY("replay"),
-        /** A client does not reach some nodes. */
+        /** A client cannot reach some of the nodes. */
         CLIENT_CUT("client-cut"),
-        /** Connections of clients break. */
+        /** Client connections are dropped. */
         CLIENT_DROP("client-drop"),
-        /** Requests and answers of clients are late. */
+        /** Client requests and responses are delayed. */
         CLIENT_DELAY("client-delay"),
-        /** No fault: something that is asked of a cluster, as any administrator may. */
+        /**
+         * An ordinary administrative request, such as a leadership transfer. It is scheduled like a fault but is not
+         * one.
+         */
         ASKED("asked");
 
         private final String word;
@@ -70,46 +75,58 @@ public record Fault(Kind kind, String text, List<Part> parts) {
             this.word = word;
         }
 
-        /** Such faults end together: whoever ends one heals all links. */
+        /**
+         * Returns true for faults that cut network links. All such faults end together, because repairing one of them
+         * heals every link.
+         */
         boolean cutsLinks() {
             return this == PARTITION || this == BRIDGE || this == ISOLATE || this == ONE_WAY;
         }
 
-        /** Its name on the command line. */
+        /** Returns the name of this fault type on the command line. */
         public String word() {
             return word;
         }
     }
 
-    /** Does something to a target. */
+    /** Applies one step of a fault to the simulated system. */
     public interface Deed {
-        /** Returns what ends it, or {@link #NO_END}; null if it can't be done as things stand, and nothing was done. */
+        /**
+         * Applies the fault and returns the task that repairs it, or {@link #NO_REPAIR}. Returns null, without changing
+         * anything, if the fault cannot be applied in the current state.
+         */
         Runnable doTo(Chaos.Target on);
     }
 
     /**
-     * One deed of a fault.
+     * One step of a fault: an action and its duration.
      *
-     * @param lastsUs how long it lasts; drawn once it is done
+     * @param durationUs generates the time until the repair; called only after the action has been applied
      */
     public record Part(Deed deed, ToLongFunction<RandomGenerator> lastsUs) {}
 
-    /** A fault of one part. */
+    /** Creates a fault that consists of a single step. */
     public static Fault of(Kind kind, String text, ToLongFunction<RandomGenerator> lastsUs, Deed deed) {
         return new Fault(kind, text, List.of(new Part(deed, lastsUs)));
     }
 
-    /** So long in the mean. */
+    /**
+     * Returns a generator of exponentially distributed durations, in microseconds, with a mean of {@code meanMs}
+     * milliseconds.
+     */
     public static ToLongFunction<RandomGenerator> about(int meanMs) {
         return dice -> Simulation.exponential(dice, meanMs * 1000L);
     }
 
-    /** In one half of the cases so long in the mean, in the other half so. */
+    /**
+     * Returns a generator of exponentially distributed durations, in microseconds, that uses each of the two given
+     * means half of the time.
+     */
     static ToLongFunction<RandomGenerator> about(int oneMs, int otherMs) {
         return dice -> about(dice.nextBoolean() ? oneMs : otherMs).applyAsLong(dice);
     }
 
-    /** A fault that has no end, or one of its own. */
+    /** Creates a fault for which no repair is scheduled, because it needs none or arranges its own. */
     public static Fault endless(Kind kind, String text, Deed deed) {
         return of(kind, text, dice -> 0, deed);
     }

@@ -1,19 +1,20 @@
 package kvctl.sim;
 
 /**
- * What {@link Chaos} does to processes, disks and whole sets of links in one seed; what single links do to messages is in
- * {@link LinkFaults}. Rates are mean times between faults, in virtual ms; 0 turns the fault off.
+ * The rates at which {@link ChaosInjector} injects process, disk and partition faults for one seed. Per-message faults
+ * are configured in {@link LinkFaults}. Each rate is the mean time between faults in virtual milliseconds, and 0
+ * disables the fault.
  *
- * @param longMs mean length of the longer ones of pauses and partitions: some election timeouts
- * @param crashMs a process is killed, with its write on the way kept, lost or torn, and started again later
- * @param powerCutMs all processes are killed at once
- * @param rollbackMs a crashed disk comes back older than its promises; on a minority at a time
- * @param pauseMs a process stands still, for up to some election timeouts
- * @param partitionMs links are cut, in one of several shapes
- * @param diskErrorMs one of the next writes of a disk fails
- * @param slowDiskMs a disk is slow for a while
- * @param clockDrift clocks run up to this share faster or slower
- * @param transferMs leadership is to be handed to some node
+ * @param longMs the mean duration of long pauses and partitions, which is several election timeouts
+ * @param crashMs rate of killing a process and restarting it later; its in-flight write is kept, lost or torn
+ * @param powerCutMs rate of killing all processes at once
+ * @param rollbackMs rate of crashes in which a disk loses durable writes; affects only a minority of nodes at a time
+ * @param pauseMs rate of pausing a process, for up to several election timeouts
+ * @param partitionMs rate of network partitions of various shapes
+ * @param diskErrorMs rate of making one of the next writes to a disk fail
+ * @param slowDiskMs rate of making a disk temporarily slow
+ * @param clockDrift the maximum fraction by which a clock runs fast or slow
+ * @param transferMs rate of requesting a leadership transfer to a random node
  */
 public record FaultRates(
         int longMs,
@@ -28,7 +29,7 @@ public record FaultRates(
         int transferMs) {
     private static final double LEASE_DRIFT = 0.05;
 
-    /** Draws the faults of a seed. */
+    /** Generates random fault rates for a seed. */
     public static FaultRates draw(SwarmRandom dice) {
         return new FaultRates(
                 5 * dice.electionMs(),
@@ -43,7 +44,10 @@ public record FaultRates(
                 dice.maybeOneOf(dice.times(300, 1_000, 3_000)));
     }
 
-    /** No clock runs more than a tenth faster than another one, which is what leases ask for (HAZARDS C6). */
+    /**
+     * Returns true if leader leases are safe with this clock drift. Leases require that no clock runs more than 10%
+     * faster than another (HAZARDS C6).
+     */
     public boolean leasesHold() {
         return clockDrift <= LEASE_DRIFT;
     }

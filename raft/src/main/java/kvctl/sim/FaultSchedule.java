@@ -8,18 +8,18 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * All that {@link Chaos} did in a run, and when: enough to do it again, at the same times and to the same nodes, without some
- * of it. What was done is numbered from 1 on, in the order of time.
+ * A record of every fault that {@link ChaosInjector} injected in a run. It has enough detail to replay any subset of
+ * the faults at the same times and on the same nodes. Faults are numbered from 1 in chronological order.
  */
 public final class FaultSchedule {
-    /** {@link Row#atUs} of what holds from the beginning to the end. */
+    /** The value of {@link InjectedFault#atUs} for a fault that is active during the whole run. */
     public static final long ALWAYS = -1;
 
     /**
-     * One thing that was done.
+     * A fault that was injected, as shown in reports.
      *
-     * @param atUs virtual time, or {@link #ALWAYS}
-     * @param lastsUs until it was ended, the longest of its parts; 0: it has no end, or one of its own
+     * @param atUs the virtual time of the injection, or {@link #ALWAYS}
+     * @param durationUs the time until the longest step of the fault was repaired; 0 if no repair was scheduled
      */
     public record Row(int number, Fault.Kind kind, String text, long atUs, long lastsUs) {
         @Override
@@ -30,17 +30,17 @@ public final class FaultSchedule {
         }
     }
 
-    /** A time at which something was drawn; it may be that nothing could be done then. */
+    /** An attempt to inject a fault at a given virtual time. It is recorded even if no fault could be applied. */
     static final class Firing {
         final long atUs;
 
-        /** Null if there was nothing to do. */
+        /** The generated fault, or null if the generator produced none. */
         final Fault fault;
 
-        /** 0: it was not done. */
+        /** The number of the fault in the schedule, or 0 if the fault was not applied. */
         int number;
 
-        /** For each part how long it lasted; {@link #NOT_DONE}. */
+        /** The duration of each step of the fault, or {@link #NOT_APPLIED} for a step that was not applied. */
         final long[] lastsUs;
 
         static final long NOT_DONE = -1;
@@ -66,7 +66,7 @@ public final class FaultSchedule {
     private final TreeMap<Integer, Firing> done = new TreeMap<>();
     private final Map<Integer, List<Long>> restartsUs = new TreeMap<>();
 
-    /** All that was done, in order. */
+    /** Returns all faults that were injected, ordered by number. */
     public List<Row> rows() {
         List<Row> rows = new ArrayList<>(standing);
         done.values().forEach(firing -> rows.add(firing.row()));
@@ -77,12 +77,12 @@ public final class FaultSchedule {
         return standing.size() + done.size() + 1;
     }
 
-    /** Something that holds all the time. */
+    /** Records a fault that is active during the whole run. */
     void standing(Fault.Kind kind, String text) {
         standing.add(new Row(next(), kind, text, ALWAYS, 0));
     }
 
-    /** Begins one more series of faults. */
+    /** Starts recording a new series of periodically injected faults. */
     List<Firing> stream() {
         List<Firing> stream = new ArrayList<>();
         streams.add(stream);
@@ -90,10 +90,11 @@ public final class FaultSchedule {
     }
 
     List<Firing> stream(int number) {
-        return number < streams.size() ? streams.get(number) : List.of(); // The seed broke before that one began.
+        // The recorded run failed before this series started.
+        return number < streams.size() ? streams.get(number) : List.of();
     }
 
-    /** It was really done. */
+    /** Records that a fault was actually applied, and assigns it a number if it has none yet. */
     void done(Firing firing) {
         if (firing.number == 0) {
             firing.number = next();
@@ -101,7 +102,7 @@ public final class FaultSchedule {
         }
     }
 
-    /** How long a node was down after a failure of its disk; in the order of the failures. */
+    /** Returns the mutable list of a node's downtimes after disk errors, in the order in which the errors occurred. */
     List<Long> restartsUs(int nodeId) {
         return restartsUs.computeIfAbsent(nodeId, id -> new ArrayList<>());
     }

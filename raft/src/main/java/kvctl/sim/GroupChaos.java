@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
-/** One group as {@link Chaos} breaks it. */
+/** Adapts a {@link SimCluster} with a single Raft group so that {@link ChaosInjector} can inject faults into it. */
 final class GroupChaos implements Chaos.Target {
     private final SimCluster cluster;
     private final Chaos chaos;
@@ -50,7 +50,10 @@ final class GroupChaos implements Chaos.Target {
                 Fault.Kind.ROLLBACK, text, List.of(Chaos.down(nodeId, on -> ((GroupChaos) on).forget(nodeId))));
     }
 
-    /** Data survives only as long as a majority remembers it: a minority may ever forget. */
+    /**
+     * Crashes a node and rolls back its disk, unless that would leave no majority with intact disks. Committed data
+     * survives only while a majority still has it.
+     */
     private boolean forget(int nodeId) {
         if (!cluster.node(nodeId).up() || !cluster.survivesWithout(nodeId)) {
             return false;

@@ -12,19 +12,19 @@ import kvctl.raft.Message;
 import kvctl.raft.RaftStatus;
 
 /**
- * Watches one group from outside and throws a {@link Violation} at the first event after which a {@link Property} does
- * not hold. It knows everything that was ever in any log, on any disk and in any state machine; it looks only at what
- * an event touched, since nothing else can have changed.
+ * Observes one Raft group from the outside and throws a {@link PropertyViolationException} at the first event that
+ * violates a {@link RaftProperty}. It remembers everything that has ever been in any log, disk or state machine. After
+ * an event it checks only the state that the event touched, because nothing else can have changed.
  *
- * <p>Log matching is checked by induction: an entry is known by (index, term); it has one content and one predecessor,
- * wherever it appears. Equal ends of two logs then mean equal logs.
+ * <p>Log matching is checked by induction. An entry is identified by its index and term, and must have the same content
+ * and the same predecessor wherever it appears. Two logs that end in the same entry are then identical.
  */
 final class InvariantChecker {
-    /** What is known of the entry at one (index, term). */
+    /** The content, predecessor term and storage history of the log entry with a given index and term. */
     private static final class Known {
         final Entry entry;
         final long prevTerm;
-        /** Replicas that have had it on their disks; see {@link #bit}. */
+        /** The set of replicas that have ever stored the entry durably, as a bit mask; see {@link #replicaBit}. */
         long disks;
 
         Known(Entry entry, long prevTerm) {
@@ -33,36 +33,39 @@ final class InvariantChecker {
         }
     }
 
-    /** What was seen of a replica since its start. */
+    /** The last observed state of a replica since its process started. */
     private static final class Seen {
         int incarnation = -1;
         long commitIndex;
         long lastApplied;
         long currentTerm;
         boolean leading;
-        /** In force after its last step, and when it became the leader. */
+        /** The membership in effect after the replica's last step, and the one in effect when it became leader. */
         Members members;
 
         Members electedBy;
     }
 
-    /** Bytes that a log may hold beyond its thresholds: one batch that is already on its way. */
+    /**
+     * The maximum allowed size of a log: its compaction thresholds plus an allowance for a batch that is already in
+     * flight.
+     */
     private final long logBytesMax;
 
     private final int groupId;
     private final Map<Integer, SimDisk> disks;
     private final Map<Long, Known> known = new HashMap<>();
     private final TreeMap<Long, Integer> leaders = new TreeMap<>();
-    /** By term: highest index that its leader had committed. */
+    /** Maps a term to the highest index that the leader of that term committed. */
     private final TreeMap<Long, Long> committedIn = new TreeMap<>();
 
-    /** By term and candidate: replicas that have voted for it; see {@link #bit}. */
+    /** Maps a term and a candidate to the bit mask of the replicas that voted for it; see {@link #replicaBit}. */
     private final Map<Long, Long> votes = new HashMap<>();
 
     private final MemberChecks members = new MemberChecks();
     private final TreeMap<Integer, Seen> seen = new TreeMap<>();
     private final ClientResultChecker answers = new ClientResultChecker();
-    /** By index: term of the committed entry, and the hash of the state after it. */
+    /** The term of the committed entry at each log index, and the state machine hash after applying that entry. */
     private long[] committedTerms = new long[64];
 
     private long[] stateHashes = new long[64];
@@ -79,17 +82,17 @@ final class InvariantChecker {
         return answers;
     }
 
-    /** Highest index known to be committed. */
+    /** Returns the highest log index known to be committed. */
     long committed() {
         return committed;
     }
 
-    /** Number of terms that had a leader. */
+    /** Returns the number of terms in which a leader was elected. */
     int terms() {
         return leaders.size();
     }
 
-    /** Stands for the replica that is on a node's disk now. */
+    /** Returns the bit that represents, in a set of replicas, the replica currently stored on the node's disk. */
     private long bit(int nodeId) {
         return MemberChecks.bit(new Members.Member(nodeId, disks.get(nodeId).replica()));
     }
@@ -98,7 +101,7 @@ final class InvariantChecker {
         return members;
     }
 
-    /** The committed entry at {@code index}. */
+    /** Returns the committed entry at {@code index}. */
     Entry committedEntry(long index) {
         return known.get(key(index, committedTerms[(int) index])).entry;
     }
@@ -117,9 +120,12 @@ final class InvariantChecker {
         return new Violation(property, String.format(what, details));
     }
 
-    // --- entries ---
+    // --- log entries ---
 
-    /** Entries that are in a log or on their way to one, behind an entry of {@code prevTerm}. */
+    /**
+     * Checks the log matching property for entries that are being stored or sent, where {@code prevTerm} is the term of
+     * the preceding entry.
+     */
     private void entriesSeen(long prevTerm, List<Entry> entries) {
         long previous = prevTerm;
         for (Entry entry : entries) {
@@ -141,12 +147,12 @@ final class InvariantChecker {
         }
     }
 
-    /** A node starts. */
+    /** Resets the observed state of a node when its process starts. */
     void started(int nodeId) {
         seen.put(nodeId, new Seen());
     }
 
-    /** Before a node's save begins. */
+    /** Checks the leader append-only and log matching properties before a node writes a change to its disk. */
     void saving(int nodeId, DiskImage.Change change) {
         DiskImage.Group log = disks.get(nodeId).current(groupId);
         List<Entry> entries = change.entries();
@@ -218,7 +224,7 @@ final class InvariantChecker {
         }
     }
 
-    /** A vote is given to {@code to}: it must be on the voter's disk. */
+    /** Records a vote granted to candidate {@code to}, and checks that the vote is durable on the voter's disk. */
     void voteSent(int from, int to, Message.RequestVoteReply reply) {
         if (reply.voteGranted()) {
             votes.merge(vote(to, reply.term()), bit(from), (a, b) -> a | b);
@@ -259,7 +265,7 @@ final class InvariantChecker {
 
     // --- replicas ---
 
-    /** After a step of a node. */
+    /** Checks the Raft state of a node after each step of its event loop. */
     void stepped(int nodeId, int incarnation, RaftStatus status) {
         Seen replica = seen.computeIfAbsent(nodeId, id -> new Seen());
         if (replica.incarnation != incarnation) {
@@ -310,7 +316,11 @@ final class InvariantChecker {
         replica.members = status.members();
     }
 
-    /** A lone voter elects itself before its vote is on disk; if it crashes then, the term is another one's. */
+    /**
+     * Checks that the node is the only leader of the term and is not recovering. The term is attributed to the node
+     * only once it is durable, because a sole voter elects itself before its vote is on disk, and if it crashes then,
+     * another node may win that term.
+     */
     private void leads(int nodeId, long term) {
         boolean isElected = disks.get(nodeId).durable(groupId).hardState.currentTerm() == term;
         Integer leader = isElected ? leaders.putIfAbsent(term, nodeId) : leaders.get(term);
@@ -322,7 +332,10 @@ final class InvariantChecker {
         }
     }
 
-    /** By log matching, holding the last entry that was committed in an earlier term is holding them all. */
+    /**
+     * Checks that a new leader has every entry committed in earlier terms. By the log matching property, it is enough
+     * to check the last of those entries.
+     */
     private void logIsComplete(int nodeId, long term) {
         Map.Entry<Long, Long> before = committedIn.lowerEntry(term);
         if (before == null) {
@@ -366,7 +379,10 @@ final class InvariantChecker {
                 named);
     }
 
-    /** Looked at when it first commits: a leader that can't is found by other rules. */
+    /**
+     * Checks that a leader received votes from a quorum. This is checked when the leader first commits an entry; a
+     * leader that cannot commit is caught by other checks.
+     */
     private void electedByQuorum(int nodeId, long term, Members voters) {
         if (!committedIn.containsKey(term)) {
             long given = votes.getOrDefault(vote(nodeId, term), 0L) | bit(nodeId);
@@ -445,7 +461,10 @@ final class InvariantChecker {
         answers.applied(entry);
     }
 
-    /** A snapshot was installed. */
+    /**
+     * Checks that a replica's state, after applying an entry or installing a snapshot, equals that of the other
+     * replicas at the same index.
+     */
     void stateIs(int nodeId, SimMachine.State state) {
         require(
                 state.index() <= applied && stateHashes[(int) state.index()] == state.hash(),
@@ -457,8 +476,9 @@ final class InvariantChecker {
     }
 
     /**
-     * A forgetful replica counts again: it must hold every committed entry that it ever had on its disk, since it may
-     * have been counted for it.
+     * Checks a replica that has finished recovering from a disk rollback and counts towards quorums again. It must have
+     * every committed entry that was ever on its disk, because it may have been part of the quorum that committed the
+     * entry.
      */
     void recovered(int nodeId) {
         DiskImage.Group log = disks.get(nodeId).current(groupId);
