@@ -3,15 +3,18 @@ package kvctl.sim;
 import java.util.List;
 
 /**
- * How a directed link treats messages; probabilities from 0 to 1, times in microseconds of virtual time.
+ * The delay and the per-message fault probabilities of a directed network link. Probabilities range from 0 to 1, and
+ * times are in microseconds of virtual time.
  *
- * @param delayMinUs shortest delay
- * @param delayMeanUs mean of the exponential delay on top; messages still keep their order, as on one connection
- * @param loss a message vanishes
- * @param duplicate a message arrives twice
- * @param reorder a message may overtake and be overtaken
- * @param longReorder a message is late by 0.2 to 2.2 s, mostly nearer to the first, out of order
- * @param replay an old message of the link, up to 16 messages back, arrives again
+ * @param delayMinUs the minimum delay
+ * @param delayMeanUs the mean of an additional, exponentially distributed delay; messages still arrive in order, as on
+ *     a single connection
+ * @param loss the probability that a message is dropped
+ * @param duplicate the probability that a message is delivered twice
+ * @param reorder the probability that a message is exempt from in-order delivery
+ * @param longReorder the probability that a message is delivered out of order after an extra 0.2 to 2.2 s, usually
+ *     closer to 0.2 s
+ * @param replay the probability that sending a message also redelivers one of the link's last 16 messages
  */
 public record LinkFaults(
         long delayMinUs,
@@ -24,10 +27,13 @@ public record LinkFaults(
     /** A healthy local network. */
     public static final LinkFaults NONE = new LinkFaults(200, 300, 0, 0, 0, 0, 0);
 
-    /** Unreliable as in the MIT 6.5840 tests: 0 to 26 ms delay and every tenth message lost. */
+    /**
+     * An unreliable network as in the MIT 6.5840 tests: messages are delayed by roughly 0 to 26 ms, and 10% are
+     * dropped.
+     */
     public static final LinkFaults UNRELIABLE = new LinkFaults(100, 9_000, 0.1, 0, 1, 0, 0);
 
-    /** Draws the faults of a seed. */
+    /** Generates random link faults for a seed. */
     public static LinkFaults draw(SwarmRandom dice) {
         return new LinkFaults(
                 dice.oneOf(dice.times(50, 200, 2_000)),
@@ -43,7 +49,7 @@ public record LinkFaults(
         return new LinkFaults(delayMinUs, delayMeanUs, loss, duplicate, reorder, probability, replay);
     }
 
-    /** What {@link #has} knows. */
+    /** The fault types that apply to individual messages, and that {@link #isEnabled} supports. */
     static final List<Fault.Kind> KINDS = List.of(
             Fault.Kind.DELAY,
             Fault.Kind.DROP,
@@ -52,7 +58,10 @@ public record LinkFaults(
             Fault.Kind.LATE,
             Fault.Kind.REPLAY);
 
-    /** True if links do this; a mean delay is a fault if it is ten times that of a healthy network. */
+    /**
+     * Returns true if the link has the given fault. Delay counts as a fault if its mean is more than ten times that of
+     * a healthy network.
+     */
     boolean has(Fault.Kind kind) {
         return kind == Fault.Kind.DELAY ? delayMeanUs > 10 * NONE.delayMeanUs : chance(kind) > 0;
     }
@@ -68,7 +77,7 @@ public record LinkFaults(
         };
     }
 
-    /** For people. */
+    /** Returns a human-readable description of the given link fault. */
     String text(Fault.Kind kind) {
         String share = Chaos.percent(chance(kind)) + " of all messages ";
         return switch (kind) {
@@ -82,7 +91,7 @@ public record LinkFaults(
         };
     }
 
-    /** The same without one fault. */
+    /** Returns a copy of these settings with the given fault disabled. */
     LinkFaults without(Fault.Kind kind) {
         return new LinkFaults(
                 kind == Fault.Kind.DELAY ? NONE.delayMinUs : delayMinUs,

@@ -9,14 +9,20 @@ import kvctl.raft.Members;
 import kvctl.raft.Members.Member;
 import kvctl.raft.RaftStatus;
 
-/** What {@link InvariantChecker} know of the members of a group: those that are decided, and all that may yet be. */
+/**
+ * Checks the membership changes of a Raft group for {@link InvariantChecker}. It tracks the committed membership and
+ * every uncommitted one that could still take effect.
+ */
 final class MemberChecks {
-    /** So many nodes and replicas of each have a bit of their own. */
+    /** The number of nodes, and of replica ids per node, that fit into a 64-bit replica mask. */
     private static final int NODES = 8;
 
     static final int REPLICAS = Long.SIZE / NODES;
 
-    /** By the index of their entry, from the last committed one on. */
+    /**
+     * The uncommitted memberships seen in any log, keyed by the index of their entry. Covers only indexes after the
+     * last committed membership.
+     */
     private final TreeMap<Long, List<Members>> possible = new TreeMap<>();
 
     private Members decided;
@@ -27,17 +33,20 @@ final class MemberChecks {
         decided = first;
     }
 
-    /** Entries that name members and were committed. */
+    /** Returns the number of membership entries that have been committed. */
     int changes() {
         return changes;
     }
 
-    /** Stands for a replica in a set of them. */
+    /** Returns the bit that represents the given replica in a replica mask. */
     static long bit(Member member) {
         return 1L << (member.nodeId() + NODES * member.replica());
     }
 
-    /** By counting, as the paper says it, and not as the product does. */
+    /**
+     * Returns true if the replicas in the mask form a quorum. It simply counts them, as in the Raft paper, so that the
+     * check is independent of the production code.
+     */
     static boolean isQuorum(Members members, long bits) {
         return isMajority(members.voters(), member -> (bits & bit(member)) != 0)
                 && (!members.isJoint() || isMajority(members.outgoing(), member -> (bits & bit(member)) != 0));
@@ -47,7 +56,10 @@ final class MemberChecks {
         return 2 * members.stream().filter(yes).count() > members.size();
     }
 
-    /** True if the group can go on, whichever members come into force, with only these replicas' memories. */
+    /**
+     * Returns true if the replicas that match {@code isIntact} form a quorum in the committed membership and in every
+     * membership that could still take effect.
+     */
     boolean survives(Predicate<Member> remembers) {
         List<Members> all = new ArrayList<>(List.of(decided));
         possible.values().forEach(all::addAll);
@@ -56,7 +68,7 @@ final class MemberChecks {
                         && (!members.isJoint() || isMajority(members.outgoing(), remembers)));
     }
 
-    /** An entry appears for the first time, in a log or on its way to one. */
+    /** Records a possible future membership when its entry is first seen in a log or in a message. */
     void seen(Entry entry) {
         if (entry.kind() == Entry.Kind.MEMBERS && entry.index() > decidedIndex) {
             possible.computeIfAbsent(entry.index(), index -> new ArrayList<>()).add(Members.of(entry.command()));
@@ -64,10 +76,12 @@ final class MemberChecks {
     }
 
     /**
-     * An entry is committed for the first time, by a replica in that state.
+     * Checks a membership entry when it is first committed, by the replica with the given status. The change must be a
+     * valid joint consensus step, and the leader must have committed both the previous change and an entry of its own
+     * term beforehand.
      *
-     * @param from its commit index before
-     * @param fromTerm the term of the entry there
+     * @param previousCommitIndex the replica's commit index before this commit
+     * @param previousCommitTerm the term of the entry at {@code previousCommitIndex}
      */
     void committed(Entry entry, RaftStatus status, long from, long fromTerm) {
         if (entry.kind() != Entry.Kind.MEMBERS) {
@@ -78,7 +92,7 @@ final class MemberChecks {
                 ? next.voters().equals(decided.voters()) && !next.isJoint()
                 : (next.isJoint() ? next.outgoing() : next.voters()).equals(decided.voters());
         InvariantChecker.require(isStep, Property.MEMBERS_IN_STEPS, "%s follow %s", next, decided);
-        // A lone voter commits while it appends.
+        // A sole voter commits an entry in the same step in which it appends it, so it is exempt from this check.
         boolean isOwn = status.role() == RaftStatus.Role.LEADER
                 && entry.term() == status.currentTerm()
                 && next.voters().size() > 1;

@@ -14,8 +14,9 @@ import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
 
 /**
- * Changes the members of a group all the time, at every node that believes to lead, and wipes disks, also those of
- * members. A majority always remembers what it has promised. At the end every node becomes a voter again.
+ * Continuously requests random membership changes from every node that considers itself leader, and wipes disks,
+ * including those of current members. It always leaves a majority with intact disks. At the end of the run it makes
+ * every node a voter again.
  */
 final class MembershipFuzzer {
     private static final int GROUP = SimCluster.GROUP;
@@ -41,7 +42,7 @@ final class MembershipFuzzer {
         chaos.every(random, WIPE_MS, this::wipe);
     }
 
-    // --- what happens to disks ---
+    // --- disk wipes ---
 
     private Fault wipe() {
         int nodeId = someNode();
@@ -60,13 +61,16 @@ final class MembershipFuzzer {
         return true;
     }
 
-    // --- changes ---
+    // --- membership changes ---
 
     private int someNode() {
         return 1 + random.nextInt(cluster.nodeIds().size());
     }
 
-    /** One or two steps at once, asked of everybody who leads; sometimes twice, one behind the other. */
+    /**
+     * Creates an action that asks every leader to change the membership of one or two random nodes. Sometimes the
+     * request is sent twice in a row.
+     */
     private Fault change() {
         int first = someNode();
         int second = random.nextBoolean() ? someNode() : first;
@@ -85,7 +89,10 @@ final class MembershipFuzzer {
         });
     }
 
-    /** The leader is cut off with the change that it has just begun, or ends about when the first half is committed. */
+    /**
+     * Creates a fault that interrupts a membership change. The leader is either isolated right after it starts the
+     * change, or killed at about the time the joint configuration commits.
+     */
     private Fault changeWithoutLeader() {
         int leader = cluster.leader();
         if (leader == 0) {
@@ -119,7 +126,10 @@ final class MembershipFuzzer {
         }
     }
 
-    /** A node that is no member becomes a learner, a learner a voter, and a voter is removed. */
+    /**
+     * Advances a node to its next membership state: a non-member becomes a learner, a learner becomes a voter, and a
+     * voter is removed.
+     */
     private Members turned(Members members, int nodeId) {
         if (!members.nodeIds().contains(nodeId)) {
             return members.adding(nodeId, cluster.node(nodeId).disk().replica());
@@ -158,7 +168,7 @@ final class MembershipFuzzer {
         }
     }
 
-    /** What was said to be decided is an entry that names members. */
+    /** Checks that the index reported for a completed membership change holds a membership entry. */
     private record Decided(SimNode node) implements CompletionCallback {
         @Override
         public void done(long index, Object reply) {
@@ -173,9 +183,9 @@ final class MembershipFuzzer {
         public void failed(Failure why) {}
     }
 
-    // --- the end ---
+    // --- final repair ---
 
-    /** Makes all nodes voters, with the replicas that they have now. */
+    /** Makes every node a voter with its current replica id, and fails if that takes longer than {@code limitMs}. */
     void repair(long limitMs) {
         cluster.simulation().repeat(random, LOOK_MS, this::isWhole, () -> {
             for (SimNode node : cluster.nodes()) {
@@ -207,7 +217,10 @@ final class MembershipFuzzer {
         return new Members(voters, List.of(), List.of());
     }
 
-    /** The next step, if new voters have caught up and a majority of them answers. */
+    /**
+     * Returns the next membership on the way to making all nodes voters. Throws {@link IllegalArgumentException} unless
+     * the new voters have caught up and a majority of them is responsive.
+     */
     private Members repaired(Members members, SimNode leader) {
         Members next = members.stepTowards(all().voters());
         Set<MembershipRisk> risks = leader.risks(GROUP, next);

@@ -4,9 +4,12 @@ import java.util.List;
 import kvctl.raft.Entry;
 import kvctl.raft.Message;
 
-/** What simulated links know of a message: its size, a digest of its content, and a line for people. */
+/**
+ * Computes what the simulated network needs to know about a Raft message: its size, a digest of its content, and a
+ * one-line description for the trace.
+ */
 final class MessageInfo {
-    /** Frame, group, sender and fixed fields: about what the real codec needs. */
+    /** The approximate size, in the real codec, of the frame header, group id, sender id and fixed fields. */
     private static final int HEADER_BYTES = 48;
 
     private MessageInfo() {}
@@ -77,7 +80,7 @@ final class MessageInfo {
         return mixed;
     }
 
-    /** As the paper would write it, index:term for a place in a log. */
+    /** Formats a message in the notation of the Raft paper, with log positions written as {@code index:term}. */
     static String text(Message message) {
         if (message instanceof Message.AppendEntries m) {
             return "AppendEntries t" + m.term() + " prev " + m.prevLogIndex() + ":" + m.prevLogTerm()
@@ -122,7 +125,7 @@ final class MessageInfo {
         return "TimeoutNow t" + m.term() + " log ends at " + m.lastLogIndex();
     }
 
-    /** index:term of the entries, the middle of a long run left out. */
+    /** Formats a list of entries as the {@code index:term} of the first and, if there are several, the last one. */
     static String text(List<Entry> entries) {
         Entry first = entries.get(0);
         Entry last = entries.get(entries.size() - 1);

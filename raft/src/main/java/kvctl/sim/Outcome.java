@@ -5,17 +5,17 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * What came of a seed.
+ * The result of simulating one seed.
  *
- * @param seed the seed
- * @param options what was done
- * @param broken the first rule that did not hold, or null
- * @param events number of events
- * @param simulatedMs virtual time that passed
- * @param traceHash equal for equal runs
- * @param counts of what the run was made to do, the same ones in the same order for every seed
- * @param again the command that runs a seed again, without its number
- * @param trace the end of the recorded trace, empty unless asked for
+ * @param seed the seed of the run
+ * @param options the options that were generated for the run
+ * @param violation the first property violation, or null if the run passed
+ * @param events the number of events processed
+ * @param simulatedMs the virtual time that elapsed
+ * @param traceHash a hash of the trace, which is the same for identical runs
+ * @param counters statistics of the run; every seed has the same counters in the same order
+ * @param rerunCommand the command that runs a seed again, to which the seed number must be appended
+ * @param trace the last rows of the trace, or an empty string if none was recorded
  */
 public record Outcome(
         long seed,
@@ -28,9 +28,9 @@ public record Outcome(
         String again,
         String trace) {
     /**
-     * How often something happened.
+     * A named count of how often something happened in a run.
      *
-     * @param what in the plural
+     * @param label what was counted, in the plural
      */
     public record Count(String what, long times) {
         @Override
@@ -39,12 +39,12 @@ public record Outcome(
         }
     }
 
-    /** One line: whether it passed. */
+    /** Returns one line that says whether the seed passed and, if it failed, why. */
     public String verdict() {
         return "seed " + seed + (broken == null ? " passed" : " FAILED: " + broken.getMessage());
     }
 
-    /** What a person needs to look into a failure. */
+    /** Returns a report for investigating a failure, with the verdict, options, statistics, rerun command and trace. */
     public String report() {
         return verdict()
                 + "\n  options  " + options
@@ -53,7 +53,10 @@ public record Outcome(
                 + (trace.isEmpty() ? "" : "\n" + trace);
     }
 
-    /** How many of the seeds failed and the report of the first; empty if none did. */
+    /**
+     * Returns the number of failed seeds followed by the report of the first one, or an empty string if all seeds
+     * passed.
+     */
     public static String failures(List<Outcome> outcomes) {
         List<Outcome> failed =
                 outcomes.stream().filter(outcome -> outcome.broken != null).toList();
@@ -63,7 +66,7 @@ public record Outcome(
                         + failed.get(0).report();
     }
 
-    /** All seeds in one line. */
+    /** Returns a one-line summary of all given runs. */
     public static String summary(List<Outcome> outcomes, double realMs) {
         long simulatedMs = outcomes.stream().mapToLong(Outcome::simulatedMs).sum();
         List<Count> first = outcomes.get(0).counts;

@@ -1,6 +1,9 @@
 package kvctl.sim;
 
-/** What every run must satisfy; the first five are Figure 3 of the Raft paper. */
+/**
+ * The safety and liveness properties that every simulated run must satisfy. The first five are from Figure 3 of the
+ * Raft paper.
+ */
 public enum Property {
     ELECTION_SAFETY("at most one leader can be elected in a given term"),
     LEADER_APPEND_ONLY("a leader never overwrites or deletes entries in its log"),

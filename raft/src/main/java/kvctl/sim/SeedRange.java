@@ -4,15 +4,15 @@ import java.util.Properties;
 import java.util.stream.LongStream;
 
 /**
- * Seeds in a row.
+ * A range of consecutive simulation seeds.
  *
- * @param first the lowest one
- * @param count how many
+ * @param first the lowest seed
+ * @param count the number of seeds
  */
 public record SeedRange(long first, long count) {
     /**
-     * The seeds that whoever runs the tests asks for: {@code kvctl.seed} is one alone, else {@code kvctl.seeds} says how
-     * many, and {@code kvctl.firstSeed} where to begin.
+     * Reads the seeds that a test should run from the given properties. {@code kvctl.seed} selects a single seed.
+     * Otherwise {@code kvctl.seeds} sets the number of seeds and {@code kvctl.firstSeed} the first one.
      */
     public static SeedRange asked(Properties properties, long usualCount) {
         String alone = properties.getProperty("kvctl.seed");

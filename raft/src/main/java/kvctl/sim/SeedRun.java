@@ -7,14 +7,17 @@ import kvctl.raft.RaftStatus;
 import kvctl.sim.SimCluster.Way;
 
 /**
- * One seed from beginning to end: first chaos, under which nothing may break; then everything heals, and the group must
- * answer and become equal within a bound. The same seed is the same run, so a failing one is run again with a
- * recorded trace.
+ * Simulates one seed of a Raft group in two phases. In the first, faults are injected and no property may be violated.
+ * In the second, all faults are healed, and the group must serve requests and converge within a time limit. Runs are
+ * deterministic, so a failing seed is run a second time to record its trace.
  */
 public final class SeedRun {
-    /** After healing: to elect a leader; ten of the longest election timeouts. */
+    /** The time allowed for electing a leader after all faults are healed: ten times the maximum election timeout. */
     private static final long ELECT_MS = 6_000;
-    /** To commit, and then to become equal; a backlog of thousands of entries goes one at a time in some seeds. */
+    /**
+     * The time allowed for committing a command, and again for all replicas to converge. It is long because some seeds
+     * replicate a backlog of thousands of entries one at a time.
+     */
     private static final long CONVERGE_MS = 30_000;
 
     private static final String AGAIN = "mvn -pl raft test -Dtest=SimulatorSeedsTest -Dkvctl.seed=";
@@ -25,7 +28,7 @@ public final class SeedRun {
     private final SimCluster cluster;
     private final Chaos chaos;
     private final RandomGenerator clients;
-    /** Null if the members stay as they are. */
+    /** Generates membership changes; null if the membership is fixed in this run. */
     private final MembershipFuzzer administrator;
 
     private boolean clientsAreOver;
@@ -43,7 +46,7 @@ public final class SeedRun {
         this.administrator = changing ? new MembershipFuzzer(cluster.begunBy(nodes / 2 + 1)) : null;
     }
 
-    /** Runs a seed on {@code nodes} nodes; the trace's end is kept if it fails. */
+    /** Runs a seed on {@code nodes} nodes. If it fails, the result includes the end of the trace. */
     public static Outcome run(long seed, int nodes) {
         Outcome outcome = new SeedRun(seed, nodes, false).run(0);
         return outcome.broken() == null ? outcome : recorded(seed, nodes, 200);
@@ -54,13 +57,13 @@ public final class SeedRun {
         return new SeedRun(seed, nodes, false).run(rows);
     }
 
-    /** As {@link #run}, but the members of the group change all the time. */
+    /** Runs a seed like {@link #run}, but with continuous membership changes. */
     public static Outcome runChanging(long seed, int nodes) {
         Outcome outcome = new SeedRun(seed, nodes, true).run(0);
         return outcome.broken() == null ? outcome : recordedChanging(seed, nodes, 200);
     }
 
-    /** As {@link #recorded}, with changes of members. */
+    /** Runs a seed like {@link #runWithTrace}, but with continuous membership changes. */
     public static Outcome recordedChanging(long seed, int nodes, int rows) {
         return new SeedRun(seed, nodes, true).run(rows);
     }
@@ -135,7 +138,10 @@ public final class SeedRun {
         simulation.repeat(clients, meanMs, () -> clientsAreOver, request);
     }
 
-    /** Mostly one that believes it leads, deposed and paused ones included; else anybody. */
+    /**
+     * Picks the node for a client request. This is usually a node that considers itself leader, even if it is deposed
+     * or paused, and otherwise a random node.
+     */
     private int someNode() {
         List<Integer> leaders = new ArrayList<>();
         for (SimNode node : cluster.nodes()) {

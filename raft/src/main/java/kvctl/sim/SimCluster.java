@@ -20,22 +20,25 @@ import kvctl.raft.RaftConfig;
 import kvctl.raft.RaftStatus;
 
 /**
- * Nodes 1..n on one virtual clock, each with a replica of every group, under {@link InvariantChecker}. Verbs act at the current
- * instant; time passes only in {@link #runFor}, {@link #until} and the {@code await} verbs, which throw a {@link
- * Violation} as soon as a property is broken.
+ * A simulated Raft cluster of nodes 1..n on one virtual clock. Every node has a replica of every group, and an
+ * {@link InvariantChecker} monitors each group. Operations take effect at the current virtual time. Time advances only
+ * in {@link #runFor}, {@link #runUntil}, {@link #commitCommand} and the {@code await} methods, which throw a
+ * {@link PropertyViolationException} as soon as a property is violated.
  */
 public final class SimCluster {
-    /** The only group, unless more are asked for. */
+    /** The id of the first Raft group, which is the only one unless the options specify more. */
     public static final int GROUP = 1;
 
     /**
-     * @param nodes number of nodes
-     * @param groups number of groups, each with a replica on every node
+     * The size and Raft configuration of a simulated cluster.
+     *
+     * @param nodes the number of nodes
+     * @param groups the number of groups, each with a replica on every node
      * @param heartbeatMs see {@link RaftConfig}
      * @param electionTimeoutMinMs see {@link RaftConfig}
      * @param electionTimeoutMaxMs see {@link RaftConfig}
      * @param limits see {@link RaftConfig}
-     * @param snapshotBytes size of the state machines' snapshots, about
+     * @param snapshotBytes the approximate size of a state machine snapshot
      */
     public record Options(
             int nodes,
@@ -98,14 +101,15 @@ public final class SimCluster {
         begunBy(options.nodes());
     }
 
-    /** A cluster of {@code nodeCount} nodes with one group and healthy links, started. */
+    /** Creates and starts a cluster of {@code nodeCount} nodes with one group and a healthy network. */
     public static SimCluster started(long seed, int nodeCount) {
         return new SimCluster(new Simulation(seed), Options.of(nodeCount)).startAll();
     }
 
     /**
-     * A leader holds its log back for a snapshot on its way until it is four times as long (HAZARDS S6). Where a turn applies
-     * less than a leader takes in, applying lags behind without a bound.
+     * Returns the largest log size that the invariant checker accepts. While a snapshot is in flight, a leader
+     * postpones compaction until its log is four times the usual limit (HAZARDS S6). There is no bound if an event-loop
+     * iteration applies fewer bytes than the leader accepts, because applying can then fall behind indefinitely.
      */
     private static long logBytesMax(RaftConfig.Limits limits) {
         return limits.applyBytes() < limits.uncommittedBytes()
@@ -133,7 +137,10 @@ public final class SimCluster {
         }
     }
 
-    /** Only the first nodes begin the groups; the others have replicas that wait to be added. Before the start. */
+    /**
+     * Makes only the first {@code count} nodes initial members of the groups. The replicas on the other nodes wait to
+     * be added. Must be called before the nodes are started.
+     */
     SimCluster begunBy(int count) {
         first = Members.of(nodeIds().subList(0, count));
         checks.values().forEach(each -> each.members().begins(first));
@@ -141,14 +148,17 @@ public final class SimCluster {
         return this;
     }
 
-    /** Each group of a node has dice of its own, as on machines of their own: leaders are spread then (HAZARDS A7). */
+    /**
+     * Creates a separate election timeout generator for each group on a node. This models nodes on separate machines
+     * and spreads the leaders across the nodes (HAZARDS A7).
+     */
     private RandomGenerator drawnTimeouts(SimNode node) {
         int group = node.machines().size();
         String name = "timeouts " + node.nodeId() + " " + node.incarnation();
         return simulation.random(group == GROUP ? name : name + " " + group);
     }
 
-    /** Scripts choose who times out first. */
+    /** Replaces the source of election timeouts, so that a scripted test can choose which node times out first. */
     void timeouts(Function<SimNode, RandomGenerator> chosen) {
         timeouts = chosen;
     }
@@ -232,7 +242,7 @@ public final class SimCluster {
         }
     }
 
-    // --- parts ---
+    // --- accessors ---
 
     public Simulation simulation() {
         return simulation;
@@ -266,23 +276,23 @@ public final class SimCluster {
         return checks.get(groupId);
     }
 
-    /** Waiters of running nodes that have no answer yet. */
+    /** Returns the number of proposals and reads on running nodes that have not completed yet. */
     public int waiting() {
         return waiting.values().stream().mapToInt(Integer::intValue).sum();
     }
 
-    /** What to do when a disk fails a write; the node is down then. */
+    /** Sets the handler that is called after a failed disk write has crashed a node. */
     public void onDiskFailure(Consumer<? super SimNode> reaction) {
         onDiskFailure = reaction;
     }
 
-    /** Keeps the trace as text, with the replicas of the first group in its columns. */
+    /** Enables recording of the trace as text, with one column per node that shows its replica of the first group. */
     public SimCluster recordTrace() {
         simulation.trace().record(options.nodes(), this::stateOf);
         return this;
     }
 
-    /** Role, term, commit index and last index, for a column of the trace. */
+    /** Formats a node's role, term, commit index and last log index for its column in the trace. */
     public String stateOf(int nodeId) {
         SimNode node = nodes.get(nodeId);
         if (!node.up()) {
@@ -294,18 +304,21 @@ public final class SimCluster {
                 + (status.forgetful() ? "?" : "") + (node.paused() ? " zzz" : "");
     }
 
-    /** The replica is still on its node's disk, which holds all that it promised. */
+    /** Returns true if the replica is still on its node's disk and that disk is not missing any durable writes. */
     boolean remembers(Members.Member member) {
         SimDisk disk = disks.get(member.nodeId());
         return disk.replica() == member.replica() && !disk.everForgetful(GROUP);
     }
 
-    /** A majority remembers all if a node forgets, whatever members come into force. */
+    /**
+     * Returns true if a majority of intact replicas would remain, in every membership that could take effect, if the
+     * given node lost its data.
+     */
     boolean survivesWithout(int nodeId) {
         return checks().members().survives(member -> member.nodeId() != nodeId && remembers(member));
     }
 
-    // --- verbs on processes ---
+    // --- process operations ---
 
     public SimCluster startAll() {
         nodes.values().stream().filter(node -> !node.up()).forEach(SimNode::start);
@@ -338,7 +351,7 @@ public final class SimCluster {
         nodes.get(nodeId).resume();
     }
 
-    // --- verbs on links ---
+    // --- network operations ---
 
     public void isolate(int nodeId) {
         network.isolate(nodeId);
@@ -348,9 +361,9 @@ public final class SimCluster {
         network.healAll();
     }
 
-    // --- verbs of clients ---
+    // --- client operations ---
 
-    /** One proposal of a client; {@link #state} says what became of it. */
+    /** Tracks the outcome of one client proposal. */
     public final class Proposal implements CompletionCallback {
         private final byte[] command;
         private final int nodeId;
@@ -365,7 +378,7 @@ public final class SimCluster {
             this.incarnation = nodes.get(nodeId).incarnation();
         }
 
-        /** True if it was committed and applied. */
+        /** Returns true if the proposal was committed and applied. */
         public boolean done() {
             return index > 0;
         }
@@ -374,12 +387,12 @@ public final class SimCluster {
             return answersSeen > 0;
         }
 
-        /** Index of its entry; 0 unless {@link #done}. */
+        /** Returns the log index of the proposal, or 0 unless it {@linkplain #isApplied was applied}. */
         public long index() {
             return index;
         }
 
-        /** Why it failed, null if it did not. */
+        /** Returns the reason why the proposal failed, or null if it has not failed. */
         public Failure failure() {
             return failure;
         }
@@ -411,7 +424,7 @@ public final class SimCluster {
         }
     }
 
-    /** Proposes a new command of {@code size} bytes at a node, whoever leads. */
+    /** Proposes a new command of {@code size} bytes on the given node, whether or not that node is the leader. */
     public Proposal propose(int nodeId, int size) {
         Proposal proposal = new Proposal(checks().answers().command(size), nodeId);
         if (nodes.get(nodeId).up()) {
@@ -421,22 +434,25 @@ public final class SimCluster {
         return proposal;
     }
 
-    /** How a linearizable read is asked for. */
+    /** The protocol used to serve a linearizable read. */
     public enum Way {
-        /** Whoever leads asks a majority. */
+        /** The leader confirms its leadership with a majority (ReadIndex). */
         ROUND,
-        /** Whoever leads asks nobody as long as its lease holds. */
+        /** The leader serves the read without contacting other nodes while its lease is valid. */
         LEASE,
-        /** Whoever follows asks the leader. */
+        /** A follower obtains a read index from the leader and serves the read itself. */
         HERE
     }
 
-    /** A linearizable read at a node; {@code granted} runs if it may be served. */
+    /** Requests a linearizable read on a node, and runs {@code onGranted} if the read may be served. */
     public void read(int nodeId, Runnable granted) {
         read(nodeId, Way.ROUND, granted);
     }
 
-    /** As the other one; also looks at what the replica says of its state. */
+    /**
+     * Requests a linearizable read using the given mode, and also checks the freshness that the replica reports for its
+     * state.
+     */
     void read(int nodeId, Way way, Runnable granted) {
         SimNode node = nodes.get(nodeId);
         if (!node.up()) {
@@ -479,24 +495,27 @@ public final class SimCluster {
         });
     }
 
-    /** Asks a node to hand leadership over. */
+    /** Asks a node to transfer its leadership to node {@code to}. */
     public void transfer(int nodeId, int to) {
         SimNode node = nodes.get(nodeId);
         node.execute(turn -> turn.transferLeadership(GROUP, to, node.nowMs()));
     }
 
-    // --- time ---
+    // --- advancing time ---
 
     public void runFor(long ms) {
         simulation.runFor(ms * 1000);
     }
 
-    /** Lets time pass until {@code goal} holds; returns whether it came to hold within {@code limitMs}. */
+    /**
+     * Advances virtual time until {@code condition} is true, for at most {@code limitMs}. Returns whether the condition
+     * became true.
+     */
     public boolean until(BooleanSupplier goal, long limitMs) {
         return simulation.runUntil(goal, limitMs * 1000);
     }
 
-    /** The leader of the highest term among running nodes, 0 if there is none. */
+    /** Returns the id of the leader with the highest term among the running nodes, or 0 if there is none. */
     public int leader() {
         int leader = 0;
         long term = -1;
@@ -512,7 +531,7 @@ public final class SimCluster {
         return leader;
     }
 
-    /** Waits until a majority follows one leader; returns it. */
+    /** Advances virtual time until a majority follows the same leader, and returns the id of that leader. */
     public int awaitLeader(long limitMs) {
         InvariantChecker.require(until(this::led, limitMs), Property.CONVERGENCE, "no leader within %d ms", limitMs);
         return leader();
@@ -531,7 +550,7 @@ public final class SimCluster {
         });
     }
 
-    /** Number of nodes whose state machine has applied {@code index}, as their process or their disk says. */
+    /** Returns the number of nodes, running or not, whose state machine has applied the entry at {@code index}. */
     public int appliedBy(long index) {
         int count = 0;
         for (SimDisk disk : disks.values()) {
@@ -541,14 +560,18 @@ public final class SimCluster {
     }
 
     /**
-     * Has a new command committed and applied by at least {@code expected} nodes, proposing it again (as another command)
-     * wherever a leader is, as the MIT tests' {@code one} does; returns its index.
+     * Proposes a command to the current leader, waits until at least {@code expected} nodes have applied it, and
+     * returns its log index. A failed attempt is retried with a new command, like the {@code one} function of the MIT
+     * 6.5840 tests.
      */
     public long agree(int size, int expected, long limitMs) {
         return agree(this::leader, size, expected, limitMs);
     }
 
-    /** As the other one, with another idea of who leads. */
+    /**
+     * Commits a command and waits until {@code expected} nodes have applied it, using {@code leaderFinder} to choose
+     * the node for each attempt.
+     */
     long agree(IntSupplier leads, int size, int expected, long limitMs) {
         long endUs = simulation.nowUs() + limitMs * 1000;
         while (simulation.nowUs() < endUs) {
@@ -570,7 +593,10 @@ public final class SimCluster {
                 Property.CONVERGENCE, "no agreement of " + expected + " nodes within " + limitMs + " ms: " + this);
     }
 
-    /** Waits until all nodes have equal logs and states, nobody waits, and no replica is forgetful. */
+    /**
+     * Advances virtual time until all nodes have identical logs and states, no request is pending, and no replica is
+     * recovering.
+     */
     public void awaitEqual(long limitMs) {
         InvariantChecker.require(
                 until(this::equal, limitMs), Property.CONVERGENCE, "not equal within %d ms: %s", limitMs, this);
