@@ -3,25 +3,32 @@ package kvctl.check;
 import java.util.function.BooleanSupplier;
 
 /**
- * How much a check may cost; what costs more is {@link Verdict.Kind#UNKNOWN}. The checker has no clock of its own.
+ * Resource limits for a linearizability check. A check that exceeds them has the verdict {@link Verdict.Kind#UNKNOWN}.
+ * The checker never reads a clock, so a time limit is supplied through {@code expired}.
  *
- * @param stepsMax steps of the search for each key; some million are a second
- * @param bytesMax memory for the states that the search of a key remembers, roughly: some 200 bytes each, the value, and 1/8
- *     byte for each operation that is concurrent with others
- * @param expired asked now and then; once true, what is not decided yet stays so
+ * @param stepsMax the maximum number of search steps per key; a few million steps take about a second
+ * @param bytesMax the approximate memory limit for the visited states cached while searching one key. Each state takes
+ *     about 200 bytes, plus its value, plus one bit per concurrent operation
+ * @param expired polled periodically; once it returns true, keys that have not been decided yet remain undecided
  */
 public record Budget(long stepsMax, long bytesMax, BooleanSupplier expired) {
-    /** Enough for keys with some thousand operations, a few of them concurrent; seconds, at worst. */
+    /**
+     * The default budget. It is enough for keys with a few thousand operations at low concurrency, and takes seconds at
+     * worst.
+     */
     public static final Budget USUAL = steps(5_000_000);
 
     private static final long USUAL_BYTES = 256L << 20;
 
-    /** Only the steps are bounded, and the memory by 256 MiB. */
+    /** Returns a budget with the given step limit, a memory limit of 256 MiB and no time limit. */
     public static Budget steps(long stepsMax) {
         return new Budget(stepsMax, USUAL_BYTES, () -> false);
     }
 
-    /** More steps, in the same memory, for the one retry that an unknown verdict deserves. */
+    /**
+     * Returns a budget with {@code factor} times as many steps and the same memory and time limits, for retrying a
+     * check once after an unknown verdict.
+     */
     public Budget times(int factor) {
         return new Budget(stepsMax * factor, bytesMax, expired);
     }

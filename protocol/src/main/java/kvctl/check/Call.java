@@ -1,14 +1,16 @@
 package kvctl.check;
 
 /**
- * What a client asks for, as it is known when it is sent; the methods make an {@link Operation} of it once its end is
- * known.
+ * The invocation of an operation: what is known about a request when the client sends it. Once the outcome is known,
+ * the instance methods combine it with the invocation into an {@link Operation}.
  *
- * @param process who calls; one process does one thing at a time, and ends with an unknown outcome
- * @param argument value to write, null if none
- * @param expectedVersion of a cas, 0: no such key; {@link Operation#NOT_TOLD} if it expects a value, or is no cas
- * @param expectedValue of a cas that expects a value, as foreign registers have it; else null
- * @param startNs when it was called, by the recorder's one monotonic clock
+ * @param process the id of the invoking process. A process runs one operation at a time, and must not be reused after
+ *     an unknown outcome
+ * @param argument the value to write, or null if there is none
+ * @param expectedVersion the version that a CAS expects, where 0 means that the key must not exist;
+ *     {@link Operation#NOT_TOLD} for a CAS that expects a value and for all other operations
+ * @param expectedValue the value that a value-based CAS expects, as in the registers of other systems; otherwise null
+ * @param startNs the invocation time, on the recorder's single monotonic clock
  */
 public record Call(
         int process,
@@ -34,12 +36,15 @@ public record Call(
         return plain(process, Operation.Kind.DELETE, key, null, startNs);
     }
 
-    /** Writes if the key has this version; 0: if there is no such key. */
+    /**
+     * Creates the invocation of a CAS that writes only if the key has {@code expectedVersion}. Version 0 means that the
+     * key must not exist.
+     */
     public static Call cas(int process, String key, long expectedVersion, String argument, long startNs) {
         return new Call(process, Operation.Kind.CAS, key, argument, expectedVersion, null, startNs);
     }
 
-    /** Writes if the key has this value. */
+    /** Creates the invocation of a CAS that writes only if the key holds {@code expectedValue}. */
     public static Call casValue(int process, String key, String expectedValue, String argument, long startNs) {
         return new Call(process, Operation.Kind.CAS, key, argument, Operation.NOT_TOLD, expectedValue, startNs);
     }
@@ -48,22 +53,28 @@ public record Call(
         return new Call(process, kind, key, argument, Operation.NOT_TOLD, null, startNs);
     }
 
-    /** A get was answered; value null: no such key. */
+    /** Completes this invocation as a successful get. A null {@code value} means that the key did not exist. */
     public Operation read(long endNs, String value, long version) {
         return answered(endNs, value, version, false);
     }
 
-    /** A write took effect, under this version. */
+    /** Completes this invocation as a write that took effect and was assigned {@code version}. */
     public Operation written(long endNs, long version) {
         return answered(endNs, null, version, true);
     }
 
-    /** A cas or delete definitely did not take effect, because it found this version (0: no such key). */
+    /**
+     * Completes this invocation as a CAS or delete that changed nothing because it found {@code version} (0 if the key
+     * did not exist).
+     */
     public Operation unchanged(long endNs, long version) {
         return answered(endNs, null, version, false);
     }
 
-    /** It had no effect and will have none, and tells nothing about the key. */
+    /**
+     * Completes this invocation as a definite failure: the operation has not taken effect, never will, and reveals
+     * nothing about the key.
+     */
     public Operation failed(long endNs) {
         return new Operation(
                 this,
@@ -76,12 +87,18 @@ public record Call(
                 Operation.NO_INDEX);
     }
 
-    /** It may have taken effect, or may do so at any later time. */
+    /**
+     * Completes this invocation with an unknown outcome: the operation may have taken effect, may do so at any later
+     * time, or never.
+     */
     public Operation unknown() {
         return unknownUntil(Operation.OPEN);
     }
 
-    /** As {@link #unknown}, but its effect was seen by then. */
+    /**
+     * Completes this invocation like {@link #unknown}, for an operation whose effect had been observed by
+     * {@code endNs}.
+     */
     Operation unknownUntil(long endNs) {
         return new Operation(
                 this,

@@ -7,15 +7,16 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Reads the forms of extensible data notation that histories are made of: nil, booleans, numbers, strings, keywords,
- * symbols, vectors, lists, sets and maps. Tags are passed over, and their form is taken as it is. Strings are String,
- * integers Long, collections List and Map; the rest is a {@link Word}.
+ * A parser for the subset of EDN (extensible data notation) used in Jepsen histories: nil, booleans, numbers, strings,
+ * keywords, symbols, vectors, lists, sets and maps. Tags are ignored and the tagged form is returned, except that a
+ * tuple or map-entry record becomes a list of its values. Strings are returned as String, integers as Long, collections
+ * as List or Map, and keywords, symbols and other numbers as {@link Symbol}.
  */
 final class Edn {
     private static final int DEPTH_MAX = 32;
     private static final String ENDS = ",;\"()[]{}";
 
-    /** A keyword (with its colon), a symbol, or a number that is no integer. */
+    /** An EDN token that is kept as text: a keyword (including its colon), a symbol or a non-integer number. */
     record Word(String text) {
         @Override
         public String toString() {
@@ -30,7 +31,10 @@ final class Edn {
         this.text = text;
     }
 
-    /** Goes to the next form; the character with which it begins. */
+    /**
+     * Skips whitespace, commas, comments, discarded forms and Markdown code fences, and returns the first character of
+     * the next form without consuming it.
+     */
     int skip() throws IOException {
         while (true) {
             int c = text.peek();
@@ -119,9 +123,9 @@ final class Edn {
     }
 
     /**
-     * The meaning of a name or number.
+     * Converts an unquoted EDN token to null, a Boolean, a Long or a {@link Symbol}.
      *
-     * @throws NumberFormatException if it is an integer that is too large
+     * @throws NumberFormatException if the token is an integer that does not fit in a long
      */
     static Object word(String name) {
         char first = name.charAt(0);

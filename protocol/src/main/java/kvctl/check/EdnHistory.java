@@ -8,7 +8,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Histories as Jepsen writes them: a map for each event, one after the other or in a vector. {@link EventHistory} has the rest. */
+/**
+ * Reads and writes histories in Jepsen's EDN format: one map per event, either at the top level or inside a vector.
+ * {@link EventHistory} converts the events to operations.
+ */
 final class EdnHistory {
     private EdnHistory() {}
 
@@ -30,7 +33,7 @@ final class EdnHistory {
             if (opens || closes) {
                 text.next();
                 inOne = opens;
-                isClosed = closes; // Behind it may be the next file.
+                isClosed = closes; // A concatenated file may follow the closing bracket.
                 continue;
             }
             int line = text.line();
@@ -49,7 +52,10 @@ final class EdnHistory {
 
     // --- writing ---
 
-    /** Writes the events by time; at one time calls come before answers, as far as each process is free to call. */
+    /**
+     * Writes a history as EDN events in time order. At equal times, invocations come before completions, except that a
+     * process completes its own operation before it invokes the next one.
+     */
     static void write(History history, Appendable out) throws IOException {
         List<Operation> calls = new ArrayList<>(history.operations());
         calls.sort(Comparator.comparingLong(Operation::startNs));
@@ -87,7 +93,10 @@ final class EdnHistory {
             }
         }
 
-        /** A process ends with an unknown outcome, and can't do two things at a time: then it goes on as another. */
+        /**
+         * Returns the process id under which to write an operation. In Jepsen a process has at most one pending
+         * operation and is retired after an unknown outcome, so a process that is still busy continues under a new id.
+         */
         private int process(Operation op) {
             int process = renamed.getOrDefault(op.process(), op.process());
             if (underWay.containsKey(process)) {
@@ -97,7 +106,10 @@ final class EdnHistory {
             return process;
         }
 
-        /** Ends what ends before this time, or, if its own process wants to go on, at it. */
+        /**
+         * Writes the completions of pending operations that end before {@code timeNs}. An operation of {@code process}
+         * that ends exactly at {@code timeNs} is completed too, so that the process can invoke its next one.
+         */
         private void answer(long timeNs, int process) throws IOException {
             List<Map.Entry<Integer, Operation>> ending = underWay.entrySet().stream()
                     .filter(entry -> entry.getValue().ends())
@@ -158,7 +170,10 @@ final class EdnHistory {
             return pair ? "[" + form(op.call().expectedValue()) + " " + form(op.argument()) + "]" : form(op.argument());
         }
 
-        /** Small integers as such, because others' models want numbers; the rest as strings. */
+        /**
+         * Formats a key or value as EDN. Integers of up to 18 characters are written as numbers, because the models of
+         * other checkers expect numbers; everything else is written as a string.
+         */
         private static String form(String text) {
             if (text == null) {
                 return "nil";

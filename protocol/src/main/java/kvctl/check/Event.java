@@ -6,11 +6,12 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * An event of a history, whatever it was written in: an operation of a process begins or ends.
+ * One event of a history, independent of the file format: the invocation or the completion of an operation by a
+ * process.
  *
- * @param names of its fields without a colon; all events of a table share them
- * @param values of the first of these fields, as {@link Edn} has them
- * @param source number of the file that it is from
+ * @param names the field names, without a leading colon; all events of a table share this list
+ * @param values the field values as {@link EdnParser} represents them; may be shorter than {@code names}
+ * @param source the index of the file that contains the event
  */
 record Event(List<String> names, List<Object> values, int line, int column, int source) {
     private static final int SHOWN_MAX = 60;
@@ -19,14 +20,20 @@ record Event(List<String> names, List<Object> values, int line, int column, int 
         return new Event(List.copyOf(fields.keySet()), new ArrayList<>(fields.values()), line, column, source);
     }
 
-    /** The same of a process that no other file has. */
+    /**
+     * Returns a copy of this event whose process name includes the file number, so that it differs from the processes
+     * of all other files.
+     */
     Event ofItsFile() {
         List<Object> own = new ArrayList<>(values);
         own.set(names.indexOf("process"), get("process") + " of file " + (source + 1));
         return new Event(names, own, line, column, source);
     }
 
-    /** The name by which a field is known here: people call {@code f} by what it means. */
+    /**
+     * Normalizes a field name: strips the leading colon, converts well-known names to lower case, and maps the aliases
+     * {@code op} and {@code operation} to {@code f}.
+     */
     static String name(String written) {
         String name = written.startsWith(":") ? written.substring(1) : written;
         return switch (name.toLowerCase(Locale.ROOT)) {
@@ -46,7 +53,7 @@ record Event(List<String> names, List<Object> values, int line, int column, int 
         return i >= 0 && i < values.size();
     }
 
-    /** A word, in lower case and without its colon. */
+    /** Returns the value of a keyword field, in lower case and without its leading colon. */
     String word(String name) throws HistoryFormatException {
         Object field = get(name);
         String word = field instanceof String || field instanceof Edn.Word ? plain(field.toString()) : "";
@@ -60,7 +67,7 @@ record Event(List<String> names, List<Object> values, int line, int column, int 
         return (word.startsWith(":") ? word.substring(1) : word).toLowerCase(Locale.ROOT);
     }
 
-    /** @return {@link Operation#NOT_TOLD} if there is none */
+    /** Returns the version in the named field, or {@link Operation#NOT_TOLD} if the field is absent or nil. */
     long version(String name) throws HistoryFormatException {
         if (get(name) == null) {
             return Operation.NOT_TOLD;
@@ -72,9 +79,9 @@ record Event(List<String> names, List<Object> values, int line, int column, int 
     }
 
     /**
-     * What a register holds, as text; null: no such key.
+     * Converts a parsed register value to a string. Null stands for a key that does not exist.
      *
-     * @throws HistoryFormatException if it is made of several things, which is no register's value
+     * @throws HistoryFormatException if the value is a list or map, which a register cannot hold
      */
     String scalar(Object form) throws HistoryFormatException {
         if (form instanceof List<?> || form instanceof Map<?, ?>) {

@@ -8,19 +8,24 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Makes a history of events that begin ({@code invoke}) or end ({@code ok}, {@code fail}, {@code info}) an operation of a
- * process: {@code read}, {@code write}, {@code cas}, {@code append} or {@code delete} of a register. The key is in
- * {@code key}, or in the value ({@link ValueLayout}), or there is one register only. Events of the nemesis are passed over.
- * {@link EventOrder} has the times.
+ * Builds a history from Jepsen-style events by pairing each invocation ({@code invoke}) with its completion
+ * ({@code ok}, {@code fail} or {@code info}) in the same process. The supported register operations are {@code read},
+ * {@code write}, {@code cas}, {@code append} and {@code delete}. The key comes from the {@code key} field or from the
+ * value (see {@link ValueLayout}); without a key, all operations use a single register. Nemesis events are ignored.
+ * {@link EventOrder} determines the order and times of the events.
  *
- * <p>Of our own, and unknown to others: {@code expected-version} of a cas, {@code version} in the answer; a {@code fail} with
- * a version is a cas or delete that found it and changed nothing.
+ * <p>Two fields are kvctl extensions that other tools do not know: {@code expected-version} in a CAS and
+ * {@code version} in a completion. A {@code fail} with a version is a CAS or delete that found that version and changed
+ * nothing.
  */
 final class EventHistory {
     static final String ONE_REGISTER = "register";
     static final Set<String> TYPES = Set.of("invoke", "ok", "fail", "info");
 
-    /** Operations of the key-value service of many courses, in which a missing key reads as an empty string. */
+    /**
+     * The operations of the key-value service used in many university courses, where a missing key reads as an empty
+     * string.
+     */
     private static final Set<String> STRING_STORE = Set.of("get", "put", "append");
 
     private record Begun(Event event, Call call) {}
@@ -31,7 +36,10 @@ final class EventHistory {
     private final List<Operation> operations = new ArrayList<>();
     private ValueLayout shape;
 
-    /** Versions in values tell the order of the writes; not if a delete lets them begin again, as in etcd. */
+    /**
+     * Whether the versions embedded in values can be used to order the writes. False if the history contains a delete,
+     * which may reset the version, as in etcd.
+     */
     private boolean counts;
 
     private EventHistory() {}
@@ -72,7 +80,10 @@ final class EventHistory {
         return clients;
     }
 
-    /** Processes with a name come behind those with a number. */
+    /**
+     * Assigns an integer id to each process. Numbered processes keep their numbers, and named processes get the ids
+     * after them.
+     */
     private void numberProcesses() {
         int next = -1;
         for (Event event : events) {
@@ -165,7 +176,7 @@ final class EventHistory {
         return kind;
     }
 
-    /** Null: none of a register. */
+    /** Returns the operation kind for a Jepsen {@code :f} name, or null if the name is not a register operation. */
     static Operation.Kind kind(String f) {
         return switch (f) {
             case "read", "r", "get" -> Operation.Kind.GET;
@@ -184,7 +195,10 @@ final class EventHistory {
         return event.scalar(argument);
     }
 
-    /** Only gets, puts and appends, and no answer that tells a missing key from an empty value. */
+    /**
+     * Returns whether missing keys read as empty strings in this history: it has only gets, puts and appends, some get
+     * returned an empty string, and no get reported a missing key.
+     */
     private boolean isStringStore() throws HistoryFormatException {
         boolean readsEmpty = false;
         for (Operation op : operations) {

@@ -9,17 +9,24 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * The order in which events happened: that of their times, or that of their lines.
+ * The order in which the events of a history occurred, taken either from their timestamps or from their line order.
  *
- * @param events in this order
- * @param timesNs when each happened; null: only the order is known
- * @param remark what was decided where lines and times disagree, in a sentence; null if they don't
+ * @param events the events in that order
+ * @param timesNs the time of each event, or null if only the order is known
+ * @param warning a sentence that tells the user which order was chosen when lines and timestamps disagree; null if they
+ *     agree
  */
 record EventOrder(List<Event> events, long[] timesNs, String remark) {
-    /** Clocks that count nanoseconds are finer than this, and events further apart. */
+    /**
+     * The threshold for recognizing nanosecond timestamps: a nanosecond clock has a finer resolution than this, and the
+     * average gap between events is at least this long.
+     */
     private static final long FINE_NS = 1_000;
 
-    /** An event is written down later than it happened by less than this, or its line says nothing of the order. */
+    /**
+     * The longest plausible delay between an event and the writing of its line. If a line is later than this, line
+     * order says nothing about event order.
+     */
     private static final long LATE_NS = 10_000_000;
 
     static EventOrder of(List<Event> events) throws HistoryFormatException {
@@ -35,8 +42,9 @@ record EventOrder(List<Event> events, long[] timesNs, String remark) {
     }
 
     /**
-     * Only times tell the order then, whichever file is named first. Clients that write files of their own may all have the
-     * same name in them.
+     * Orders events from several files by timestamp alone, so that the order of the files does not matter. Clients that
+     * each write their own file may all use the same process name, so if operations of one process would overlap,
+     * process names are made unique per file.
      */
     private static EventOrder ofFiles(List<Event> events, long[] timesNs) throws HistoryFormatException {
         if (timesNs == null) {
@@ -87,12 +95,13 @@ record EventOrder(List<Event> events, long[] timesNs, String remark) {
     }
 
     /**
-     * A clock that is no finer than the events would make too much concurrent, and so wrong answers right: if a call follows
-     * an answer at the same time, and times are no nanoseconds, the order of the events says more.
+     * Returns whether the timestamps are precise enough to use. A coarse clock makes sequential operations look
+     * concurrent, which hides violations. So if an invocation follows a response with the same timestamp, and the
+     * timestamps do not have nanosecond precision, line order is used instead.
      */
     private static boolean isFine(List<Event> events, long[] timesNs) throws HistoryFormatException {
         long lastNs = Long.MIN_VALUE;
-        boolean answered = false; // At the last time.
+        boolean answered = false; // Whether a response has been seen at the timestamp {@code lastNs}.
         boolean tied = false;
         boolean coarse = true;
         for (int i = 0; i < timesNs.length; i++) {
@@ -108,9 +117,10 @@ record EventOrder(List<Event> events, long[] timesNs, String remark) {
     }
 
     /**
-     * Whether more than single events are in the wrong place. An event that is written down late is overtaken by others, but no
-     * process can call and have its answer meanwhile: what stands behind both and was before both is of another block. So is
-     * what would be late by too much.
+     * Returns whether whole blocks of events are out of time order, as in concatenated files, rather than single events
+     * that were logged late. Other events can overtake a late event, but a complete operation cannot. So an event
+     * belongs to another block if it is listed after a complete operation whose invocation and response both have later
+     * timestamps, or if it would be more than {@link #MAX_LOGGING_DELAY_NS} late.
      */
     private static boolean isBlockBack(List<Event> events, long[] timesNs) throws HistoryFormatException {
         Map<Object, Long> calledNs = new HashMap<>();
@@ -132,7 +142,10 @@ record EventOrder(List<Event> events, long[] timesNs, String remark) {
         return false;
     }
 
-    /** Whether each process has an answer before it calls again. */
+    /**
+     * Returns whether invocations and responses alternate in every process, so that no process has two pending
+     * operations.
+     */
     private static boolean takesTurns(List<Event> events) throws HistoryFormatException {
         Set<Object> waiting = new HashSet<>();
         for (Event event : events) {

@@ -11,16 +11,16 @@ import java.time.temporal.TemporalAccessor;
 import java.util.List;
 
 /**
- * The times of events in nanoseconds. Whole numbers are such already; others are seconds, as many languages have them, or
- * milliseconds if they are too large for that; a date without a time zone is taken for UTC, which
- * changes no order. Stateless.
+ * Converts event timestamps to nanoseconds. If all timestamps are integers, they are taken to be nanoseconds already.
+ * Otherwise numbers are seconds, as in many programming languages, or milliseconds if they are too large to be seconds.
+ * An ISO date without a time zone is treated as UTC, which does not affect the order. Stateless.
  */
 final class EventTime {
     private static final int[] DIGITS = {9, 6};
 
     private EventTime() {}
 
-    /** Null if not each event has a time. */
+    /** Returns the time of each event in nanoseconds, or null if any event has no usable timestamp. */
     static long[] of(List<Event> events) {
         long[] timesNs = new long[events.size()];
         for (int i = 0; i < timesNs.length; i++) {

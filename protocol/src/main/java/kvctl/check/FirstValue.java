@@ -7,11 +7,12 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Foreign registers need not begin as missing keys: many tests let them begin with 0. Their histories don't say so, and
- * what is violated if there was nothing may be right if there was something. Stateless.
+ * Infers the initial value of the registers in a history from another tool. Many tests start their registers at 0
+ * rather than as missing keys, and their histories do not record that. Such a history may be non-linearizable when keys
+ * start out missing, but linearizable with the right initial value. Stateless.
  */
 public final class FirstValue {
-    /** With these registers usually begin, also if somebody writes them later. */
+    /** Common initial values. They are tried even if an operation in the history also writes them. */
     private static final Set<String> USUAL = Set.of("0", "");
 
     private static final int TRIES = 3;
@@ -19,8 +20,10 @@ public final class FirstValue {
     private FirstValue() {}
 
     /**
-     * The value that would explain a violated history if every key had held it at first; empty if none would, or if the
-     * history says what was there. A value that somebody tried to write comes from there, unless it is a usual one.
+     * Returns an initial value for all keys that removes the violation from a history. The result is empty if no such
+     * value is found, or if the initial state is known because the history has an initial value or versions. A value
+     * that some operation tried to write is assumed to come from that write and is not tried, unless it is {@code "0"}
+     * or the empty string.
      */
     public static Optional<String> explaining(History history, Verdict violated, Budget budget) {
         List<Operation> all = history.operations();

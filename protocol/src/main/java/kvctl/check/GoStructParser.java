@@ -8,8 +8,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Operations of {@link PorcupineHistory} as Go prints them with {@code %v} or {@code %+v}, alone or as a slice. Go shows no end of a
- * string, so what can be read in two ways is refused. Stateless.
+ * Parses Porcupine operations (see {@link PorcupineHistory}) that Go printed with {@code %v} or {@code %+v},
+ * individually or as a slice. These formats do not quote strings, so ambiguous input is rejected. Stateless.
  */
 final class GoStructParser {
     private static final int LINE_CHARS_MAX = 100_000_000;
@@ -33,7 +33,10 @@ final class GoStructParser {
 
     private GoStructParser() {}
 
-    /** Whether this begins so; an EDN map has no such keys. */
+    /**
+     * Returns whether the input starts like a printed Go struct or slice, without consuming anything. An EDN map never
+     * starts with such keys.
+     */
     static boolean isNext(SourceReader text) throws IOException {
         StringBuilder start = new StringBuilder();
         for (int i = 0; i < START_CHARS && text.peek(i) != SourceReader.END; i++) {
@@ -83,7 +86,10 @@ final class GoStructParser {
         }
     }
 
-    /** Null: it is made otherwise. */
+    /**
+     * Maps the capture groups of an input or output struct to {@code names}. Returns null if the struct does not match
+     * the pattern.
+     */
     private static Map<String, Object> part(Matcher part, List<String> names) {
         if (!part.matches()) {
             return null;

@@ -6,25 +6,29 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * What clients did and saw, by one monotonic clock; intervals are closed, so those that touch are concurrent.
+ * A history: the operations that clients invoked and the responses they received, timed by a single monotonic clock.
+ * Time intervals are closed, so two operations whose intervals touch are concurrent.
  *
- * @param first what each key held before all operations; null: there was no such key
+ * @param first the initial value of every key, or null if keys did not exist initially
  */
 public record History(List<Operation> operations, String first) {
-    /** Number of the process that put what was there at first. */
+    /** The process id of the synthetic write that sets a key's initial state. */
     static final int NOBODY = -1;
 
-    /** A history of keys that did not exist before. */
+    /** Creates a history in which no key exists initially. */
     public History(List<Operation> operations) {
         this(operations, null);
     }
 
-    /** The same operations on keys that held this at first; null: that did not exist. */
+    /**
+     * Returns a history with the same operations in which every key has the given initial value. Null means that keys
+     * do not exist initially.
+     */
     public History from(String newFirst) {
         return new History(operations, newFirst);
     }
 
-    /** All operations on a key, in the order of the history. */
+    /** Returns all operations on a key, in history order. */
     public List<Operation> of(String key) {
         return operations.stream()
                 .filter(operation -> operation.key().equals(key))
@@ -32,9 +36,9 @@ public record History(List<Operation> operations, String first) {
     }
 
     /**
-     * The operations of each key, as the checker needs them: reads without an answer and writes that definitely
-     * failed tell nothing and are left out; what is unknown never ends. What a key
-     * held at first was put there before all of them.
+     * Groups the operations by key and prepares them for checking. Reads without a response and operations that
+     * definitely failed carry no information and are dropped. Writes with an unknown outcome get no end time. If there
+     * is an initial value, a synthetic put of it precedes all other operations.
      */
     Map<String, List<Operation>> byKey() {
         Map<String, List<Operation>> keys = new TreeMap<>();

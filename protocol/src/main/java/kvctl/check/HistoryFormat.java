@@ -7,16 +7,19 @@ import java.util.ArrayList;
 import java.util.List;
 import kvctl.text.TextDecoder;
 
-/** How a history is written down; {@code protocol/README.md} has both forms. Stateless. */
+/**
+ * The file formats in which a history can be written, and the entry point for reading history files.
+ * {@code protocol/README.md} describes both formats. Stateless.
+ */
 public enum HistoryFormat {
-    /** Jepsen's events. */
+    /** Jepsen's EDN format, with one map for each invocation or completion event. */
     EDN {
         @Override
         public void write(History history, Appendable out) throws IOException {
             EdnHistory.write(history, out);
         }
     },
-    /** Our own, a JSON object for each operation. */
+    /** kvctl's native format, with one JSON object per operation. */
     JSON {
         @Override
         public void write(History history, Appendable out) throws IOException {
@@ -26,35 +29,45 @@ public enum HistoryFormat {
 
     private static final int AHEAD_MAX = 1000;
 
-    /** With these begins what is written in EDN. A log begins with anything else. */
+    /**
+     * The characters with which EDN input can start. Input that starts with any other character is read as a table or
+     * log.
+     */
     private static final String FORMS = "[({])}#;";
 
-    /** Only {@link #JSON} keeps everything: EDN has no log indexes, and gives processes that went on another number. */
+    /**
+     * Writes a history in this format. Only {@link #JSON} is lossless: EDN omits log indexes, and renumbers a process
+     * that continues after an unknown outcome.
+     */
     public abstract void write(History history, Appendable out) throws IOException;
 
     /**
-     * A history as it was read.
+     * The result of parsing history files: the history and an optional warning.
      *
-     * @param remark what was decided because lines and times disagree, in a sentence; null if they don't
+     * @param remark a sentence that tells the user which event order was chosen when lines and timestamps disagree;
+     *     null if they agree
      */
     public record Reading(History history, String remark) {}
 
     /**
-     * Reads a history to the end: in one of these forms, in JSON events, or as lines of a table; which one is seen from its
-     * beginning. The caller closes the reader.
+     * Reads a complete history. The format is detected from the start of the input: EDN, native JSON, JSON events,
+     * Porcupine operations or a table with one event per line. The caller closes the reader.
      *
-     * @throws HistoryFormatException if it is none, with line and column
+     * @throws HistoryFormatException if the input is not a valid history; the message gives the line and column
      */
     public static History read(Reader reader) throws IOException {
         return read(List.of(new SourceReader(reader))).history();
     }
 
-    /** As {@link #read(Reader)}, from a file's bytes: UTF-8, or UTF-16 as Windows saves it. */
+    /** Reads a history like {@link #read(Reader)}, from bytes in UTF-8 or in UTF-16 as saved by Windows. */
     public static History read(InputStream bytes) throws IOException {
         return readAll(List.of(bytes)).history();
     }
 
-    /** As {@link #read(InputStream)}, from files of one form that make one history, such as one of each client. */
+    /**
+     * Reads a single history from several files of the same format, for example one file per client. Each file is
+     * decoded as in {@link #read(InputStream)}.
+     */
     public static Reading readAll(List<? extends InputStream> files) throws IOException {
         List<SourceReader> texts = new ArrayList<>();
         for (InputStream file : files) {
@@ -82,7 +95,8 @@ public enum HistoryFormat {
         if (text.peek() == '\ufeff') {
             text.next();
         }
-        new JsonReader(text).skip(); // Blanks and fences are the same in all forms.
+        // Leading whitespace and Markdown code fences are skipped the same way in all formats.
+        new JsonReader(text).skip();
         if (GoStructParser.isNext(text)) {
             return GoStructParser.read(texts);
         }
@@ -97,7 +111,10 @@ public enum HistoryFormat {
         return isForm ? EdnHistory.read(texts) : TableHistory.read(texts);
     }
 
-    /** The next place ahead with something in it. */
+    /**
+     * Returns the lookahead offset of the first non-whitespace character at or after {@code from}, without consuming
+     * input.
+     */
     private static int blank(SourceReader text, int from) throws IOException {
         int ahead = from;
         while (ahead < AHEAD_MAX && text.peek(ahead) != SourceReader.END && Character.isWhitespace(text.peek(ahead))) {

@@ -3,7 +3,10 @@ package kvctl.check;
 import java.io.IOException;
 import kvctl.text.Confusables;
 
-/** A text is not a history. The message is one line for a human, with line and column from 1. */
+/**
+ * Thrown when input cannot be parsed as a history. The message is a single human-readable line that gives the line and
+ * column, both counted from 1.
+ */
 public final class HistoryFormatException extends IOException {
     private static final long serialVersionUID = 1;
 
@@ -13,18 +16,21 @@ public final class HistoryFormatException extends IOException {
         super("line " + line + ", column " + column + ": " + message + remark(message));
     }
 
-    /** The same for this file, unless it names one already. */
+    /** Records the index of the file that contains the error, unless one is already set, and returns this exception. */
     HistoryFormatException in(int newSource) {
         source = source < 0 ? newSource : source;
         return this;
     }
 
-    /** Which of the files that were read it is about, from 0. */
+    /** Returns the zero-based index of the input file that contains the error. */
     public int source() {
         return Math.max(0, source);
     }
 
-    /** Or a message may contradict what one sees. */
+    /**
+     * Returns a message suffix that names an invisible or look-alike character in the message, or an empty string.
+     * Without it, the error could appear to contradict what the user sees.
+     */
     private static String remark(String message) {
         int odd = Confusables.indexIn(message);
         boolean isTold = odd < 0 || message.contains("U+");

@@ -10,9 +10,9 @@ import java.util.Map;
 import kvctl.text.Confusables;
 
 /**
- * Histories in JSON. Our own form has everything: an object for each operation, usually one a line, whose fields are named as
- * those of {@link Call} and {@link Operation}. A field that says nothing (null, -1, no index) is left out. Unknown fields
- * are refused, because one that is misspelt would make the check weaker in silence.
+ * Reads and writes histories in JSON. The native format is lossless: one object per operation, usually one per line,
+ * with fields named after those of {@link Call} and {@link Operation}. Fields without a value (null, -1 or no log
+ * index) are omitted. Unknown fields are rejected, because a misspelled field would silently weaken the check.
  */
 final class JsonHistory {
     private static final List<String> FIELDS = List.of(
@@ -39,7 +39,10 @@ final class JsonHistory {
         this.column = column;
     }
 
-    /** Reads objects, one after the other or in arrays: all operations, or all events as Jepsen has them. */
+    /**
+     * Reads JSON objects, at the top level or inside arrays. The objects must all be native operations, all Jepsen
+     * events or all Porcupine operations.
+     */
     static HistoryFormat.Reading read(List<SourceReader> texts) throws IOException {
         List<Operation> operations = new ArrayList<>();
         List<Event> events = new ArrayList<>();
@@ -67,7 +70,7 @@ final class JsonHistory {
             if (opens || closes) {
                 text.next();
                 inOne = opens;
-                isClosed = closes; // Behind it may be the next file.
+                isClosed = closes; // A concatenated file may follow the closing bracket.
                 continue;
             }
             int line = text.line();
@@ -92,7 +95,10 @@ final class JsonHistory {
         }
     }
 
-    /** A key or value that is passed over because of its field's name would change the verdict. */
+    /**
+     * Rejects field names that contain invisible or look-alike characters. Such a field would be ignored, and a lost
+     * key or value could change the verdict.
+     */
     private static void refuseOddNames(Map<String, JsonReader.Field> fields) throws HistoryFormatException {
         for (Map.Entry<String, JsonReader.Field> field : fields.entrySet()) {
             int odd = Confusables.indexIn(field.getKey());

@@ -8,7 +8,8 @@ import java.util.Map;
 import java.util.regex.Pattern;
 
 /**
- * Reads JSON. Strings are String, integers Long, other numbers {@link Edn.Word}, arrays List, and objects a Map of
+ * A JSON parser for history files that tracks source positions for error messages. Strings are returned as String,
+ * integers as Long, other numbers as {@link EdnParser.Symbol}, arrays as List, and objects as a Map from name to
  * {@link Field}.
  */
 final class JsonReader {
@@ -16,7 +17,7 @@ final class JsonReader {
     private static final String ENDS = ",:\"[]{}";
     private static final Pattern NUMBER = Pattern.compile("-?[0-9]+([.][0-9]+)?([eE][-+]?[0-9]+)?");
 
-    /** A value, and where its name and it stand. */
+    /** The value of a JSON object's field, with the source positions of the field's name and value. */
     record Field(Object value, int line, int column, int valueLine, int valueColumn) {
         @Override
         public String toString() {

@@ -1,4 +1,2 @@
-/**
- * Histories of operations that clients saw, and the check that such a history is linearizable.
- */
+/** Records, reads and writes histories of client operations, and checks whether a history is linearizable. */
 package kvctl.check;
