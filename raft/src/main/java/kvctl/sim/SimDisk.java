@@ -15,24 +15,28 @@ import kvctl.raft.StateMachine;
 import kvctl.raft.Store;
 
 /**
- * One node's disk. A save begins with {@link #save}, is on its way for {@link #latencyUs}, and is durable at {@link
- * #completed}. A crash in between keeps, loses or tears it (a torn commit is found by its checksum and dropped, so it
- * equals a lost one); commits of {@link #apply} since the last durable save are lost as a suffix. After a crash the disk
- * may also come back as it was some commits ago; like the real store it then remembers its promises in a fence beside
- * the data, and says that its replicas are forgetful (HAZARDS D4).
+ * The simulated disk of one node. A write starts with {@link #save}, is in flight for {@link #nextLatencyUs}, and
+ * becomes durable at {@link #completeSave}. A crash during that time keeps, loses or tears the write. A torn commit
+ * would be detected by its checksum and discarded, so it is treated as lost. A crash can also lose any suffix of the
+ * {@link #apply} commits made since the last durable save.
+ *
+ * <p>After a crash, the disk may also be rolled back by several durable commits. Like the real store, it then still has
+ * the latest hard state, which is kept separately from the data, and reports its replicas as recovering (HAZARDS D4).
  */
 public final class SimDisk implements Store {
-    /** Durable commits that a rollback can undo. */
+    /** The maximum number of durable commits that a rollback can undo. */
     private static final int HISTORY = 12;
 
-    /** A write that failed; whether it reached the disk is unknown (HAZARDS D8). */
+    /** Thrown when a simulated write fails. The caller cannot know whether the data reached the disk (HAZARDS D8). */
     public static final class Failure extends UncheckedIOException {
         Failure(int nodeId) {
             super("simulated write error on the disk of S" + nodeId, new IOException("EIO"));
         }
     }
 
-    /** Is told what became durable. */
+    /**
+     * Receives a callback when a write starts, when log entries become durable, and when a replica finishes recovering.
+     */
     interface Watcher {
         void saving(int groupId, int nodeId, DiskImage.Change change);
 
@@ -41,15 +45,21 @@ public final class SimDisk implements Store {
         void recovered(int groupId, int nodeId);
     }
 
-    /** How the disk comes back after a crash. */
+    /** The state in which a disk is found after a crash. */
     public enum Comeback {
-        /** With everything that was durable. */
+        /** All durable commits are still on the disk. */
         WHOLE,
-        /** Some durable commits are gone; the fence and its mark survived (HAZARDS D4). */
+        /**
+         * Some durable commits are lost, but the separately stored hard state and the marker that reveals the rollback
+         * survive (HAZARDS D4).
+         */
         ROLLED_BACK,
-        /** Empty: what is started on it is another replica (HAZARDS D11). */
+        /** The disk is empty, so a node started on it has a new replica id (HAZARDS D11). */
         WIPED,
-        /** As before, but nobody notices: what no correct system survives. For testing the checks. */
+        /**
+         * Some durable commits are lost and the node cannot detect it. No correct system survives this; it exists to
+         * test the invariant checks.
+         */
         ROLLED_BACK_UNNOTICED
     }
 
@@ -57,12 +67,15 @@ public final class SimDisk implements Store {
     private final RandomGenerator random;
     private final Watcher watcher;
 
-    /** As of {@code commits.get(0)}, durable, and as the running process sees it. */
+    /**
+     * Three views of the disk: before the oldest commit in {@code commits}, as of the last durable commit, and as the
+     * running process sees it.
+     */
     private final DiskImage old = new DiskImage();
 
     private final DiskImage durable = new DiskImage();
     private final DiskImage current = new DiskImage();
-    /** Commits after {@link #old}; the first {@link #durableCommits} of them are durable. */
+    /** The commits made after {@link #oldest}. The first {@link #durableCommits} of them are durable. */
     private final ArrayList<List<DiskImage.Change>> commits = new ArrayList<>();
 
     private int durableCommits;
@@ -76,7 +89,7 @@ public final class SimDisk implements Store {
     private long latencyMeanUs = 300;
     private int failingWrite;
     private long saves;
-    /** Number of the replicas on it; 0: they began their groups. */
+    /** The replica id of the replicas on this disk; 0 if they are initial members of their groups. */
     private int replica;
 
     SimDisk(int nodeId, RandomGenerator random, Watcher watcher) {
@@ -85,14 +98,14 @@ public final class SimDisk implements Store {
         this.watcher = watcher;
     }
 
-    // --- what is on it ---
+    // --- contents ---
 
-    /** Durable saves so far. */
+    /** Returns the number of saves that have become durable. */
     public long saves() {
         return saves;
     }
 
-    /** Bytes of Raft state on the disk for a group: log and promise, without the state machine. */
+    /** Returns the size in bytes of a group's durable log and hard state, excluding the state machine. */
     public long raftBytes(int groupId) {
         long size = 16;
         for (Entry entry : durable.group(groupId).entries) {
@@ -101,22 +114,25 @@ public final class SimDisk implements Store {
         return size;
     }
 
-    /** As the running process sees it, the save on its way included. */
+    /** Returns a group's data as the running process sees it, including a save that is still in flight. */
     DiskImage.Group current(int groupId) {
         return current.group(groupId);
     }
 
-    /** What would survive a crash now for sure. */
+    /** Returns the part of a group's data that is guaranteed to survive a crash now. */
     DiskImage.Group durable(int groupId) {
         return durable.group(groupId);
     }
 
-    /** Replicas on it join groups that others began. */
+    /**
+     * Assigns a new replica id, which marks the replicas on this disk as joining existing groups rather than being
+     * initial members.
+     */
     void joins() {
         replica++;
     }
 
-    /** See {@link Restored#replica}. */
+    /** Returns the replica id of the replicas on this disk; see {@link Restored#replica}. */
     int replica() {
         return replica;
     }
@@ -125,25 +141,25 @@ public final class SimDisk implements Store {
         return forgetful.contains(groupId) && !recovering.contains(groupId);
     }
 
-    /** True from a rollback until the replica has durably recovered. */
+    /** Returns true from the time of a rollback until the replica's recovery has been saved durably. */
     boolean everForgetful(int groupId) {
         return forgetful.contains(groupId);
     }
 
     // --- faults ---
 
-    /** Time a save takes: {@code minUs} and an exponential part on top. */
+    /** Sets the latency of a save to {@code minUs} plus an exponentially distributed time with mean {@code meanUs}. */
     public void latency(long minUs, long meanUs) {
         latencyMinUs = minUs;
         latencyMeanUs = meanUs;
     }
 
-    /** The {@code n}-th write from now on fails. */
+    /** Makes the {@code n}-th write from now fail. A value of 0 cancels a pending failure. */
     public void failWrite(int n) {
         failingWrite = n;
     }
 
-    /** Puts content on the disk before its node starts, for scripted tests. */
+    /** Stores a hard state and log entries on the disk before its node starts, for scripted tests. */
     public void preload(int groupId, HardState hardState, List<Entry> entries) {
         DiskImage.Change change = new DiskImage.Change(groupId, hardState, null, entries, null, null);
         for (DiskImage image : List.of(old, durable, current)) {
@@ -153,7 +169,7 @@ public final class SimDisk implements Store {
         watcher.durable(groupId, nodeId, entries);
     }
 
-    // --- the port ---
+    // --- Store implementation ---
 
     @Override
     public Restored restore(int groupId) {
@@ -223,9 +239,10 @@ public final class SimDisk implements Store {
     }
 
     /**
-     * Called by state machines inside {@link #apply} or {@link #save}.
+     * Adds a state machine update to the current transaction. Must be called from within {@link #apply} or
+     * {@link #save}.
      *
-     * @param members null if they stay
+     * @param members the new membership, or null if it is unchanged
      */
     void write(int groupId, SimMachine.State state, Members members) {
         Invariant.check(applying != null, "state changes inside a transaction");
@@ -248,7 +265,7 @@ public final class SimDisk implements Store {
 
     @Override
     public void close() {
-        // Nothing to release: the content stays for the next start.
+        // There is nothing to release, and the contents must remain for the next start.
     }
 
     private void mayFail() {
@@ -257,7 +274,7 @@ public final class SimDisk implements Store {
         }
     }
 
-    // --- time and crashes ---
+    // --- write completion and crashes ---
 
     boolean saving() {
         return saving;
@@ -267,7 +284,7 @@ public final class SimDisk implements Store {
         return latencyMinUs + Simulation.exponential(random, latencyMeanUs);
     }
 
-    /** The save that was on its way is durable, and all commits before it. */
+    /** Completes the in-flight save, which makes it and all earlier commits durable. */
     void completed() {
         Invariant.check(saving, "a save is on its way");
         saving = false;
@@ -290,7 +307,10 @@ public final class SimDisk implements Store {
         }
     }
 
-    /** The process is gone; decides what the disk holds when it is next opened. Returns what happened, for the trace. */
+    /**
+     * Simulates a process crash by deciding which commits remain on the disk. Returns a description of the outcome for
+     * the trace.
+     */
     String crash(Comeback comeback) {
         int survivors = durableCommits + random.nextInt(commits.size() - durableCommits + 1);
         String inFlight =

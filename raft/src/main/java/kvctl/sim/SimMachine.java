@@ -11,16 +11,18 @@ import kvctl.raft.Members;
 import kvctl.raft.StateMachine;
 
 /**
- * A state machine whose state is a hash over all commands in order: two replicas that applied the same have the same
- * hash, and any other order, loss or repetition shows. Its snapshots are filled up to a given size with bytes that
- * follow from the hash, so that a chunk of another snapshot is noticed.
+ * A simulated state machine whose state is a hash of all applied commands in order. Replicas that applied the same
+ * commands have the same hash, so any reordered, lost or repeated command is detected. Snapshots are padded to a given
+ * size with bytes derived from the hash, so a chunk from a different snapshot is detected too.
  */
 public final class SimMachine implements StateMachine {
     /**
-     * @param index last entry applied
-     * @param term of it
-     * @param hash over all commands up to it
-     * @param commands how many
+     * The immutable state of the simulated state machine.
+     *
+     * @param index the index of the last applied entry
+     * @param term the term of the last applied entry
+     * @param hash the hash of all commands applied so far
+     * @param commands the number of commands applied so far
      */
     public record State(long index, long term, long hash, long commands) {
         static final State EMPTY = new State(0, 0, 0, 0);
@@ -35,7 +37,9 @@ public final class SimMachine implements StateMachine {
         }
     }
 
-    /** Is told of every entry applied, and then of the whole batch. */
+    /**
+     * Receives a callback for each applied entry, then one for the whole batch, and one for each installed snapshot.
+     */
     interface Watcher {
         void applied(int groupId, int nodeId, Entry entry, State after);
 
@@ -54,7 +58,11 @@ public final class SimMachine implements StateMachine {
     private final Watcher watcher;
     private State state;
 
-    /** @param first members that a snapshot does not tell, since they began the group */
+    /**
+     * Creates a state machine from the applied state on the disk.
+     *
+     * @param initialMembers the initial membership of the group, which snapshots omit
+     */
     SimMachine(int groupId, int nodeId, SimDisk disk, int snapshotBytes, Members first, Watcher watcher) {
         this.groupId = groupId;
         this.nodeId = nodeId;
@@ -79,7 +87,10 @@ public final class SimMachine implements StateMachine {
         return state.term();
     }
 
-    /** Replies with a digest of the command, so that whoever waits can tell that it was his. */
+    /**
+     * Applies the entries and replies to each command with its digest, so that a client can verify that it received the
+     * reply to its own command.
+     */
     @Override
     public List<Object> apply(List<Entry> entries) {
         List<Object> replies = new ArrayList<>();

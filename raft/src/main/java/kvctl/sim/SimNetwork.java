@@ -6,35 +6,38 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 
 /**
- * Directed links between nodes 1..n. A cut link loses what is sent into it and what is on its way. Faults are drawn
- * per message from the network's own dice.
+ * A simulated network of directed links between nodes 1..n. A cut link drops both newly sent messages and those that
+ * arrive while it is cut. Faults are decided per message using the network's own random generator.
  *
- * @param <P> what the links carry
+ * @param <P> the type of packet that the links carry
  */
 public final class SimNetwork<P extends SimNetwork.Packet> {
-    /** Old messages that a link remembers for replay. */
+    /** The number of recent messages that each link retains for replay faults. */
     private static final int REMEMBERED = 16;
 
-    /** What a link has to know of what it carries. */
+    /** A message that the simulated network can carry, measure and trace. */
     public interface Packet {
         long sizeBytes();
 
-        /** Of its content, for the hash of the trace. */
+        /** Returns a digest of the packet's content, which is mixed into the trace hash. */
         long digest();
 
-        /** For people. */
+        /** Returns a human-readable description of the packet for the trace. */
         String text();
 
-        /** A bit of its frame was flipped on the way: throws if the receiver would not notice (HAZARDS A6). */
+        /**
+         * Simulates a bit flip in the packet's frame during transit, and throws if the receiver would not detect it
+         * (HAZARDS A6).
+         */
         default void flipped(RandomGenerator dice) {}
     }
 
-    /** Takes part in every send, before any fault; may throw to stop the run. */
+    /** Observes every sent packet before any fault is applied. It may throw an exception to stop the run. */
     public interface Watcher<P> {
         void sent(int from, int to, P packet);
     }
 
-    /** Where packets arrive. */
+    /** Receives the packets that the network delivers. */
     public interface Receiver<P> {
         void receive(int from, int to, P packet);
     }
@@ -45,7 +48,7 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
         boolean cut;
         int losing;
         long lastArrivalUs;
-        /** Counts the times that the connection was closed; what was under way then is lost. */
+        /** The number of times the connection has been closed. Messages in flight when it closes are dropped. */
         int closed;
     }
 
@@ -79,12 +82,15 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
         return links.get(from - 1).get(to - 1);
     }
 
-    /** Messages sent so far, lost ones included, copies made by the network not. */
+    /**
+     * Returns the number of messages sent so far, including dropped ones but excluding duplicates created by the
+     * network.
+     */
     public long messages() {
         return messages;
     }
 
-    /** Bytes of those messages. */
+    /** Returns the total size of the messages sent so far, including dropped ones. */
     public long bytes() {
         return bytes;
     }
@@ -101,17 +107,17 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
         link(from, to).faults = faults;
     }
 
-    /** This share of all messages arrives with a flipped bit; each one closes its connection. */
+    /** Sets the fraction of messages that arrive with a flipped bit. Each corrupt message closes its connection. */
     public void flip(double share) {
         flipShare = share;
     }
 
-    /** Messages that came with a flipped bit. */
+    /** Returns the number of messages that have arrived with a flipped bit. */
     public long flips() {
         return flips;
     }
 
-    /** Cuts one direction. */
+    /** Cuts the link from one node to another, leaving the opposite direction unchanged. */
     public void cut(int from, int to) {
         link(from, to).cut = true;
     }
@@ -120,7 +126,7 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
         link(from, to).cut = false;
     }
 
-    /** The next message on a link is lost. */
+    /** Drops the next message sent on the given link. */
     public void loseNext(int from, int to) {
         link(from, to).losing++;
     }
@@ -137,7 +143,10 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
         }
     }
 
-    /** Nodes of one part reach only that part; a node in two parts is a bridge; a node in none is alone. */
+    /**
+     * Partitions the network so that nodes can reach only nodes in the same set. A node in two sets acts as a bridge,
+     * and a node in no set is isolated.
+     */
     public void partition(List<List<Integer>> parts) {
         for (int from = 1; from <= nodes; from++) {
             for (int to = 1; to <= nodes; to++) {
@@ -153,7 +162,7 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
         }
     }
 
-    /** Cuts a node from all others, both ways. */
+    /** Cuts the links between a node and all other nodes, in both directions. */
     public void isolate(int nodeId) {
         for (int other = 1; other <= nodes; other++) {
             if (other != nodeId) {
@@ -163,7 +172,7 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
         }
     }
 
-    /** Undoes {@link #isolate}, except towards nodes that are isolated themselves. */
+    /** Heals the links between a node and the given other nodes, in both directions. */
     public void rejoin(int nodeId, List<Integer> others) {
         for (int other : others) {
             heal(nodeId, other);
@@ -171,7 +180,7 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
         }
     }
 
-    /** Sends, as the link's faults will have it. */
+    /** Sends a packet, subject to the delay and faults configured for the link. */
     public void send(int from, int to, P packet) {
         messages++;
         bytes += packet.sizeBytes();

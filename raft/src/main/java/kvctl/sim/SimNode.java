@@ -11,14 +11,14 @@ import kvctl.raft.MultiRaft;
 import kvctl.raft.Outbox;
 import kvctl.raft.RaftStatus;
 
-/** One process as in production: a loop over its replicas, with a simulated network and disk. */
+/** A simulated node that runs the production {@link MultiRaft} event loop over a simulated network and disk. */
 public final class SimNode extends SimProcess {
-    /** Builds what runs in the process at each start. */
+    /** Creates the replicas of a node each time its process starts. */
     interface Program {
         void start(SimNode node, MultiRaft turn, long nowMs);
     }
 
-    /** Is told of what the node did. */
+    /** Receives a callback after each step of a node's event loop, and when a disk error crashes the node. */
     interface Watcher {
         void stepped(SimNode node);
 
@@ -45,27 +45,27 @@ public final class SimNode extends SimProcess {
         return disk;
     }
 
-    /** State of its replica of a group; only while it is up. */
+    /** Returns the status of this node's replica of a group. The node must be up. */
     public RaftStatus status(int groupId) {
         return turn.status(groupId);
     }
 
-    /** Its replicas, to be looked at; only while it is up. */
+    /** Returns this node's replicas, for inspection only. The node must be up. */
     public MultiRaft replicas() {
         return turn;
     }
 
-    /** Has each message that leaves this node shown to somebody first. */
+    /** Sets an observer that sees every outgoing message before it is passed to the network. */
     public void show(Outbox newWitness) {
         witness = newWitness;
     }
 
-    /** See {@link MultiRaft#risks}. */
+    /** Returns the risks of changing a group's membership to {@code next}; see {@link MultiRaft#risks}. */
     Set<MembershipRisk> risks(int groupId, Members next) {
         return turn.risks(groupId, members -> next, nowMs());
     }
 
-    /** Its state machine of a group, since the last start. */
+    /** Returns the state machine that was created for a group when the node last started. */
     public SimMachine machine(int groupId) {
         return machines.get(groupId);
     }
@@ -86,13 +86,13 @@ public final class SimNode extends SimProcess {
         begun();
     }
 
-    /** Kills the process; the disk comes back as told. */
+    /** Kills the process and leaves the disk in the state specified by {@code diskOutcome}. */
     void crash(SimDisk.Comeback comeback) {
         turn = null;
         end("crash; " + disk.crash(comeback));
     }
 
-    /** Ends the process as it should end: waiters are answered, nothing is torn. */
+    /** Stops the process gracefully: pending requests are completed and no write is torn. */
     void stop() {
         turn.stop();
         crash(SimDisk.Comeback.WHOLE);
@@ -104,7 +104,7 @@ public final class SimNode extends SimProcess {
         }
     }
 
-    /** Does what a client asks for inside the next turn; it is dropped if the process is down. */
+    /** Runs a client request in the next event-loop iteration. The request is dropped if the process is down. */
     public void execute(Consumer<MultiRaft> request) {
         input(nowMs -> request.accept(turn));
     }
@@ -140,7 +140,8 @@ public final class SimNode extends SimProcess {
     }
 
     private void diskFailed() {
-        watcher.stepped(this); // What it has committed and applied in this turn may have reached the disk.
+        // Entries committed and applied in this iteration may have reached the disk, so the checker must see them.
+        watcher.stepped(this);
         crash(SimDisk.Comeback.WHOLE);
         watcher.diskFailed(this);
     }

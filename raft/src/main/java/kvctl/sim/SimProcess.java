@@ -4,23 +4,24 @@ import java.util.ArrayDeque;
 import java.util.function.LongConsumer;
 
 /**
- * A process and its loop, whatever runs in it: it starts, ends and pauses, takes inputs in turns, waits for its disk and
- * for its next deadline. Its clock may run fast or slow and begins anywhere.
+ * The base class for a simulated process with an event loop. A process can start, terminate and pause. It handles
+ * inputs in batches, and waits for its disk and for its next deadline. Its clock has an arbitrary offset and may run
+ * fast or slow.
  */
 public abstract class SimProcess {
-    /** Inputs handled before the timers are looked at (HAZARDS C9). */
+    /** The maximum number of inputs handled in one iteration before timers are checked (HAZARDS C9). */
     private static final int INBOX_BATCH = 256;
-    /** What does not fit is dropped, as by a full socket. */
+    /** The capacity of the inbox. Further messages are dropped, as they would be by a full socket buffer. */
     private static final int INBOX_MAX = 4_096;
 
     private static final long TURN_US = 20;
 
     private enum Phase {
-        /** No process. */
+        /** The process is not running. */
         DOWN,
-        /** Waits for input or for its next deadline. */
+        /** The event loop is waiting for input or for its next deadline. */
         IDLE,
-        /** Waits for its disk. */
+        /** The event loop is in the middle of an iteration, waiting for the disk. */
         IN_TURN
     }
 
@@ -29,40 +30,50 @@ public abstract class SimProcess {
     private final String name;
     private final ArrayDeque<LongConsumer> inbox = new ArrayDeque<>();
 
-    /** What became due beside the loop while the process stood still. */
+    /** Background tasks that became due while the process was paused. */
     private final ArrayDeque<Runnable> overdue = new ArrayDeque<>();
 
     private Phase phase = Phase.DOWN;
     private boolean paused;
-    /** The rest of a turn whose disk was ready while the process stood still. */
+    /** The rest of an iteration whose disk write completed while the process was paused; null if there is none. */
     private Runnable due;
 
     private int incarnation;
-    /** The next turn is due then; later wake-ups are void. */
+    /** The virtual time of the next iteration. Wake-ups that were scheduled for a later time are ignored. */
     private long wakeAtUs = Long.MAX_VALUE;
 
     private boolean clockStoodStill;
     private double clockRate = 1;
     private long clockOffsetMs;
 
-    /** @param name for people */
+    /**
+     * Creates a process that is initially down.
+     *
+     * @param name the display name used in traces and reports
+     */
     protected SimProcess(Simulation simulation, int nodeId, String name) {
         this.simulation = simulation;
         this.nodeId = nodeId;
         this.name = name;
     }
 
-    /** Starts the process from what is on disk: {@link #begin}, what runs in it, {@link #begun}. */
+    /**
+     * Starts the process from the state on its disk. Implementations call {@link #beginStartup}, create their
+     * components, and then call {@link #finishStartup}.
+     */
     public abstract void start();
 
-    /** One turn: {@link #takeInputs}, any number of {@link #await}, {@link #turnEnds}, {@link #sleepUntil}. */
+    /**
+     * Runs one event-loop iteration. Implementations call {@link #processInputs}, then {@link #awaitDisk} any number of
+     * times, then {@link #markIdle} and {@link #sleepUntil}.
+     */
     protected abstract void turn();
 
     public final int nodeId() {
         return nodeId;
     }
 
-    /** For people. */
+    /** Returns the display name used in traces and reports. */
     public final String name() {
         return name;
     }
@@ -75,19 +86,22 @@ public abstract class SimProcess {
         return paused;
     }
 
-    /** Up, and its loop turns. */
+    /** Returns true if the process is up and not paused. */
     public final boolean runs() {
         return up() && !paused;
     }
 
-    /** Counts the starts of the process. */
+    /** Returns the number of times the process has been started. */
     public final int incarnation() {
         return incarnation;
     }
 
-    // --- its clock ---
+    // --- clock ---
 
-    /** The clock runs {@code rate} times as fast as the simulation's. Takes effect at the next start. */
+    /**
+     * Makes the process's clock run {@code rate} times as fast as virtual time, with the given offset. The clock
+     * changes immediately, but a wake-up that is already scheduled is not moved.
+     */
     public final void clock(double rate, long offsetMs) {
         long beforeMs = nowMs();
         clockRate = rate;
@@ -95,13 +109,16 @@ public abstract class SimProcess {
         clockStoodStill |= nowMs() < beforeMs;
     }
 
-    /** The clock jumps ahead, and what is due by then happens. */
+    /** Moves the process's clock forward and wakes the event loop, so that expired timers fire. */
     public final void jump(long ms) {
         clockOffsetMs += ms;
         wake();
     }
 
-    /** Time has passed that its clock does not know of, so nobody can hold it to the ages that it tells (HAZARDS C7). */
+    /**
+     * Returns true if the clock was ever set back, which simulates time passing while the clock is stopped. The data
+     * ages that the process reports cannot be checked after that (HAZARDS C7).
+     */
     final boolean clockStoodStill() {
         return clockStoodStill;
     }
@@ -114,7 +131,7 @@ public abstract class SimProcess {
         return (long) StrictMath.ceil((ms - clockOffsetMs) * 1000 / clockRate);
     }
 
-    // --- life ---
+    // --- lifecycle ---
 
     protected final void begin() {
         phase = Phase.IDLE;
@@ -122,13 +139,13 @@ public abstract class SimProcess {
         incarnation++;
     }
 
-    /** What runs in it is there; its first turn is due. */
+    /** Completes the startup of the process and schedules its first event-loop iteration. */
     protected final void begun() {
         note("start", 1);
         wake();
     }
 
-    /** Nothing of it is left but its disk. */
+    /** Terminates the process and discards its queued work. Only its disk survives. */
     protected final void end(String what) {
         phase = Phase.DOWN;
         paused = false;
@@ -139,7 +156,7 @@ public abstract class SimProcess {
         note(what, 2);
     }
 
-    /** The process stands still; what arrives waits. */
+    /** Pauses the process. Incoming messages are queued until it resumes. */
     public final void pause() {
         paused = true;
         note("pause", 3);
@@ -164,7 +181,10 @@ public abstract class SimProcess {
         simulation.trace().note(simulation.nowUs(), nodeId, code, () -> name + " " + what);
     }
 
-    /** Does something beside the loop, as another thread would, after so long on its clock: not in a pause, and not after its end. */
+    /**
+     * Runs a task outside the event loop, as another thread would, after {@code delayMs} on the process's clock. The
+     * task is deferred while the process is paused, and dropped if the process has terminated.
+     */
     protected final void beside(long ms, Runnable task) {
         int started = incarnation;
         simulation.after(simulatedUs(nowMs() + ms) - simulation.nowUs(), () -> {
@@ -176,14 +196,17 @@ public abstract class SimProcess {
         });
     }
 
-    // --- the loop ---
+    // --- event loop ---
 
-    /** True if no message should be put into the inbox any more. */
+    /** Returns true if the inbox is full, in which case incoming messages should be dropped. */
     protected final boolean isFull() {
         return inbox.size() >= INBOX_MAX;
     }
 
-    /** Does something inside the next turn, with the process's time; it is dropped if the process is down. */
+    /**
+     * Queues a task for the next event-loop iteration, which passes it the process's current time. The task is dropped
+     * if the process is down.
+     */
     protected final void input(LongConsumer input) {
         if (up()) {
             inbox.add(input);
@@ -218,10 +241,10 @@ public abstract class SimProcess {
     }
 
     /**
-     * Goes on with the turn when the disk is ready.
+     * Suspends the current event-loop iteration until a disk write completes.
      *
-     * @param ready happens then, even if the process is paused
-     * @param rest of the turn; if the process is paused, it comes after the pause
+     * @param onDiskReady runs when the write completes, even if the process is paused
+     * @param continuation the rest of the iteration; if the process is paused, it runs when the process resumes
      */
     protected final void await(long diskUs, Runnable ready, Runnable rest) {
         phase = Phase.IN_TURN;
@@ -238,12 +261,15 @@ public abstract class SimProcess {
         });
     }
 
-    /** From here on inputs may cause the next turn. */
+    /** Marks the event loop as idle, so that new inputs can trigger the next iteration. */
     protected final void turnEnds() {
         phase = Phase.IDLE;
     }
 
-    /** The next turn is due at that time of its clock, or at the next input if that is earlier. */
+    /**
+     * Schedules the next event-loop iteration for {@code dueMs} on the process's clock, or for the next input if that
+     * comes first.
+     */
     protected final void sleepUntil(long dueMs) {
         long soonUs = simulation.nowUs() + TURN_US;
         wake(inbox.isEmpty() ? Math.max(soonUs, simulatedUs(dueMs)) : soonUs);

@@ -4,9 +4,10 @@ import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
 
 /**
- * Virtual time and the one queue of everything that is going to happen, ordered by (time, sequence). Time jumps from
- * event to event. The same seed gives the same run, event by event, on every machine: {@link Trace#hash()} proves it.
- * One thread uses a simulation; different simulations share nothing.
+ * A deterministic discrete-event simulation: a virtual clock and a single queue of pending events, ordered by time and
+ * sequence number. Time jumps from one event to the next. The same seed produces the same sequence of events on every
+ * machine, which {@link Trace#hash()} verifies. A simulation is used by one thread, and different simulations share no
+ * state.
  */
 public final class Simulation {
     private final long seed;
@@ -28,7 +29,7 @@ public final class Simulation {
         return nowUs;
     }
 
-    /** Number of events that have happened. */
+    /** Returns the number of events processed so far. */
     public long events() {
         return events;
     }
@@ -38,8 +39,8 @@ public final class Simulation {
     }
 
     /**
-     * The dice of one subsystem. Each name has its own sequence, so that another draw in one subsystem does not shift
-     * those of the others.
+     * Creates the random generator for a named subsystem. Each name has its own sequence, so an extra random number
+     * consumed by one subsystem does not affect the others.
      */
     public RandomGenerator random(String subsystem) {
         long mixed = seed;
@@ -49,14 +50,17 @@ public final class Simulation {
         return new SplitMix(mixed);
     }
 
-    /** Runs {@code action} in {@code delayUs} of virtual time, after everything already due at that instant. */
+    /**
+     * Schedules {@code action} to run after {@code delayUs} of virtual time, following all events already scheduled for
+     * that instant.
+     */
     public void after(long delayUs, Runnable action) {
         queue.add(nowUs + Math.max(0, delayUs), action);
     }
 
     /**
-     * Runs {@code action} again and again until {@code over}, at random times with that mean between them; never if the mean
-     * is 0.
+     * Runs {@code action} repeatedly, at random intervals with mean {@code meanMs}, until {@code isStopped} returns
+     * true. Does nothing if the mean is 0.
      */
     public void repeat(RandomGenerator random, int meanMs, BooleanSupplier over, Runnable action) {
         if (meanMs > 0) {
@@ -69,12 +73,12 @@ public final class Simulation {
         }
     }
 
-    /** Called after every event: the place for checks. */
+    /** Sets a callback that runs after every event, typically to check invariants. */
     public void afterEach(Runnable check) {
         afterEach = check;
     }
 
-    /** Lets the next event happen. Returns false if there is none. */
+    /** Processes the next event. Returns false if there is none. */
     public boolean step() {
         if (queue.isEmpty()) {
             return false;
@@ -86,12 +90,15 @@ public final class Simulation {
         return true;
     }
 
-    /** Lets {@code us} of virtual time pass. */
+    /** Advances virtual time by {@code us} microseconds, processing the events that become due. */
     public void runFor(long us) {
         runUntil(() -> false, us);
     }
 
-    /** Runs until {@code goal} holds, {@code limitUs} at most; returns whether it holds. */
+    /**
+     * Processes events until {@code condition} is true, for at most {@code limitUs} of virtual time. Returns whether
+     * the condition is true.
+     */
     public boolean runUntil(BooleanSupplier goal, long limitUs) {
         long endUs = nowUs + limitUs;
         while (!goal.getAsBoolean()) {
@@ -104,7 +111,7 @@ public final class Simulation {
         return true;
     }
 
-    /** A draw from an exponential distribution, the same on every platform. */
+    /** Samples an exponential distribution with the given mean. The result is the same on every platform. */
     public static long exponential(RandomGenerator random, long mean) {
         return mean <= 0 ? 0 : (long) (-mean * StrictMath.log(1 - random.nextDouble()));
     }

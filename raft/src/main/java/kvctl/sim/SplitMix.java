@@ -3,8 +3,8 @@ package kvctl.sim;
 import java.util.random.RandomGenerator;
 
 /**
- * The dice of a simulation: SplitMix64 (Steele, Lea and Flood, 2014). Its bounded draws are spelled out, too, so that a seed is the
- * same run on every Java and in a browser.
+ * The random number generator of the simulator: SplitMix64 (Steele, Lea and Flood, 2014). The bounded methods are also
+ * implemented here rather than inherited, so that a seed produces the same run on every Java version and in a browser.
  */
 final class SplitMix implements RandomGenerator {
     private static final long GOLDEN_GAMMA = 0x9e3779b97f4a7c15L;
@@ -30,7 +30,10 @@ final class SplitMix implements RandomGenerator {
         return (int) ((mixed ^ mixed >>> 28) * 0xcb24d0a5c88c35b3L >>> 32);
     }
 
-    /** A draw from the last, incomplete multiple of the bound is made again, since it would favour small numbers. */
+    /**
+     * Returns a uniform value below {@code bound}. Samples from the last, incomplete multiple of the bound are
+     * rejected, because they would favour small numbers.
+     */
     @Override
     public int nextInt(int bound) {
         requirePositive(bound);

@@ -4,17 +4,18 @@ import java.util.random.RandomGenerator;
 import kvctl.raft.RaftConfig;
 
 /**
- * What one seed does to its group: its size and limits, its clients, and the faults that {@link Chaos} injects.
+ * The randomly generated configuration of one seed (swarm testing): the size and limits of the Raft group, the client
+ * workload, and the faults that {@link ChaosInjector} injects.
  *
- * @param nodes number of nodes
- * @param chaosMs how long faults last; afterwards everything heals and the group must converge
- * @param links faults of every link
- * @param limits of every replica
- * @param snapshotBytes size of a snapshot
- * @param faults of processes and disks
- * @param proposeMs mean time between proposals, in virtual ms
- * @param readMs mean time between reads; 0: there are none
- * @param commandBytes largest command
+ * @param nodes the number of nodes
+ * @param chaosMs the duration of fault injection, after which all faults are healed and the group must converge
+ * @param links the per-message faults of every link
+ * @param limits the limits of every replica
+ * @param snapshotBytes the size of a snapshot
+ * @param faults the rates of process, disk and partition faults
+ * @param proposeMs the mean time between proposals, in virtual milliseconds
+ * @param readMs the mean time between reads, or 0 for no reads
+ * @param commandBytes the upper bound on the random payload of a command, which follows its 8-byte id
  */
 public record Swarm(
         int nodes,
@@ -26,10 +27,10 @@ public record Swarm(
         int proposeMs,
         int readMs,
         int commandBytes) {
-    /** Shortest election timeout; the longest is twice as long. */
+    /** The minimum election timeout. The maximum is twice as long. */
     static final int ELECTION_MS = 300;
 
-    /** Draws the options of a seed. */
+    /** Generates the random configuration of a seed. */
     public static Swarm draw(int nodes, RandomGenerator random) {
         SwarmRandom dice = new SwarmRandom(random, ELECTION_MS);
         return new Swarm(

@@ -3,32 +3,35 @@ package kvctl.sim;
 import java.util.random.RandomGenerator;
 
 /**
- * Draws the options of a seed. A fault is on in about half of the seeds and off in the others: one that is always there
- * hides bugs that need its absence.
+ * Makes the random choices that configure a seed for swarm testing. Each fault is enabled in only about half of the
+ * seeds, because a fault that is always present hides bugs that occur only without it.
  *
- * @param random the seed's
- * @param electionMs shortest election timeout of those who are going to suffer
+ * @param random the random generator of the seed
+ * @param electionTimeoutMs the minimum election timeout of the nodes under test
  */
 public record SwarmRandom(RandomGenerator random, int electionMs) {
-    /** The election timeout that {@link #times} are written down for. */
+    /** The minimum election timeout that the arguments of {@link #scaleToElectionTimeout} assume. */
     private static final int USUAL_ELECTION_MS = 300;
 
     public int oneOf(int... values) {
         return values[random.nextInt(values.length)];
     }
 
-    /** Nothing in half of the seeds, else anything up to {@code max}. */
+    /** Returns 0 half of the time, and otherwise a random value up to {@code max}, rounded to two decimal places. */
     public double maybe(double max) {
         return random.nextBoolean() ? 0 : Math.round(random.nextDouble() * max * 100) / 100.0;
     }
 
-    /** 0 in half of the seeds, else one of the values. */
+    /** Returns 0 half of the time, and otherwise a random one of the given values. */
     public int maybeOneOf(int... values) {
         int drawn = random.nextInt(2 * values.length);
         return drawn < values.length ? values[drawn] : 0;
     }
 
-    /** Times, or other numbers, as long to these election timeouts as the given ones are to timeouts of 300 to 600 ms. */
+    /**
+     * Scales values that were chosen for election timeouts of 300 to 600 ms in proportion to the actual election
+     * timeout.
+     */
     public int[] times(int... usual) {
         int[] scaled = usual.clone();
         for (int i = 0; i < scaled.length; i++) {

@@ -6,11 +6,11 @@ import java.util.function.IntFunction;
 import java.util.function.Supplier;
 
 /**
- * What happened in a run: always as a hash, and as rows of text if recording was asked for. The legend of the columns
- * is in raft/README.md.
+ * The event trace of a simulation run. Events are always mixed into a hash, and are also kept as rows of text if
+ * recording is enabled. The columns are explained in raft/README.md.
  */
 public final class Trace {
-    /** Rows that are kept; of a longer run the last ones. */
+    /** The maximum number of rows retained. The oldest rows are discarded first. */
     private static final int ROWS_MAX = 20_000;
 
     private final ArrayDeque<String> rows = new ArrayDeque<>();
@@ -20,12 +20,15 @@ public final class Trace {
     private IntFunction<String> stateOf = nodeId -> "";
     private String[] shown = new String[0];
 
-    /** One number for the whole run: two runs with the same hash did the same. */
+    /** Returns a hash of all events so far. Two runs with the same hash executed the same events. */
     public long hash() {
         return hash;
     }
 
-    /** Keeps rows from now on, with one column per node that shows {@code stateOf} when it changes. */
+    /**
+     * Starts recording rows of text. Each node has a column that shows the result of {@code nodeStateFormatter}
+     * whenever it changes.
+     */
     public void record(int nodeCount, IntFunction<String> stateOfNode) {
         recording = true;
         nodes = nodeCount;
@@ -37,7 +40,10 @@ public final class Trace {
         return recording;
     }
 
-    /** Adds to the hash, and a row if recording. {@code nodeId} 0 is the world. */
+    /**
+     * Mixes an event into the hash and, if recording is enabled, adds a row for it. A {@code nodeId} of 0 means that
+     * the event belongs to no particular node.
+     */
     public void note(long timeUs, int nodeId, long digest, Supplier<String> text) {
         hash = mix(mix(mix(hash, timeUs), nodeId), digest);
         if (recording) {
@@ -45,7 +51,10 @@ public final class Trace {
         }
     }
 
-    /** Adds a row only: for what follows from events that are hashed. */
+    /**
+     * Adds a row without changing the hash, if recording is enabled. Used for information that follows from events that
+     * are already hashed.
+     */
     public void comment(long timeUs, Supplier<String> text) {
         if (recording) {
             row(timeUs, text.get());
@@ -65,7 +74,7 @@ public final class Trace {
         }
     }
 
-    /** The recorded rows under a line that names the columns. */
+    /** Returns the recorded rows, preceded by a header line with the column names. */
     public String text() {
         StringBuilder text = new StringBuilder(String.format("%10s ", "ms"));
         for (int nodeId = 1; nodeId <= nodes; nodeId++) {
@@ -76,7 +85,7 @@ public final class Trace {
         return text.toString();
     }
 
-    /** The rows since the last call, without a heading. */
+    /** Removes and returns the rows recorded since the last call, without a header line. */
     String takeRows() {
         StringBuilder text = new StringBuilder();
         rows.forEach(row -> text.append(row).append('\n'));
@@ -84,7 +93,7 @@ public final class Trace {
         return text.toString();
     }
 
-    /** The last {@code count} rows under the same heading. */
+    /** Discards all but the last {@code count} rows and returns those, preceded by the header line. */
     public String tail(int count) {
         while (rows.size() > count) {
             rows.remove();
@@ -92,7 +101,7 @@ public final class Trace {
         return text();
     }
 
-    /** Mixes a value into a running hash (the finishing steps of MurmurHash3). */
+    /** Mixes a value into a running hash, using the finalizer of MurmurHash3. */
     public static long mix(long hash, long value) {
         long mixed = hash * 0x9E3779B97F4A7C15L + value;
         mixed = (mixed ^ (mixed >>> 33)) * 0xFF51AFD7ED558CCDL;

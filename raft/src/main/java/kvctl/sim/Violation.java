@@ -1,6 +1,9 @@
 package kvctl.sim;
 
-/** A property that does not hold: which one, when and how. Ends the run. */
+/**
+ * Thrown when a simulation run violates a {@link RaftProperty}. It identifies the property, describes the violation,
+ * and aborts the run.
+ */
 public final class Violation extends RuntimeException {
     private final Property property;
 

@@ -13,13 +13,16 @@ import kvctl.raft.Message.RequestVoteReply;
 import org.junit.jupiter.api.Test;
 
 /**
- * A check that can't fail checks nothing. Here the world is broken in ways that no correct replica survives: a disk that
- * loses what it had acknowledged and does not notice, a network that forges. Each must be reported, and by a property
- * that fits.
+ * Verifies that the simulator's invariant checks can actually fail. Each test injects a fault that no correct Raft
+ * implementation survives, such as a disk that silently loses acknowledged writes or a network that forges messages,
+ * and expects a violation of the matching property.
  */
 class ChecksCanFailTest {
 
-    /** Breaks {@code seed}'s cluster every half second; returns the property that was found broken, or null. */
+    /**
+     * Runs a cluster with the given seed and applies {@code sabotage} every half second. Returns the first violated
+     * property, or null if there is none.
+     */
     private static Property firstBroken(long seed, Consumer<SimCluster> sabotage) {
         SimCluster cluster = SimCluster.started(seed, 3);
         try {
@@ -74,7 +77,10 @@ class ChecksCanFailTest {
                         Property.NODE_INVARIANT);
     }
 
-    /** The same disks, noticed: two of three forget, and the group stands still rather than lie (HAZARDS D4). */
+    /**
+     * When the replicas detect that their disks were rolled back, the group becomes unavailable rather than return
+     * wrong results (HAZARDS D4).
+     */
     @Test
     void D4_disksThatLoseWritesAndNoticeItBreakNothing() {
         assertThat(broken(cluster -> {
@@ -103,7 +109,7 @@ class ChecksCanFailTest {
                 .contains(Property.ELECTION_SAFETY);
     }
 
-    /** Makes every isolated node believe that it was elected. */
+    /** Sends forged votes to every isolated node, so that each one considers itself elected. */
     private static void forgeElection(SimCluster cluster) {
         for (int i = 0; i < 400; i++) {
             cluster.runFor(5);
@@ -203,7 +209,10 @@ class ChecksCanFailTest {
         cluster.heal();
     }
 
-    /** A leader that was cut off, and whose clock has this rate, reads under its lease while the others go on. */
+    /**
+     * Returns true if an isolated leader whose clock runs at {@code rate} serves a stale lease read while the other
+     * nodes elect a new leader and commit writes.
+     */
     private static boolean leaseBreaks(long seed, double rate, double othersRate) {
         SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.Options.of(3));
         cluster.nodeIds().forEach(id -> cluster.node(id).clock(id == 1 ? rate : othersRate, 0));
@@ -240,7 +249,10 @@ class ChecksCanFailTest {
         return leader == 1;
     }
 
-    /** HAZARDS C6: clocks may differ by a tenth, which is what is said; by twice as much they may not. */
+    /**
+     * HAZARDS C6: leases are safe if clock rates differ by the documented 10%, but not if they differ by a factor of
+     * two.
+     */
     @Test
     void C6_leasesHoldWithinTheirBoundAndBreakBeyondIt() {
         assertThat(LongStream.rangeClosed(1, 10).filter(seed -> leaseBreaks(seed, 0.95, 1.05)))

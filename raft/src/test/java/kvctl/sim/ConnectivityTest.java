@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import java.util.stream.LongStream;
 
-/** Links that fail in part, pauses and failing disks: HAZARDS R10, R12, A8, C9, D8, D13. */
+/** Tests Raft under partial connectivity, process pauses and disk failures: HAZARDS R10, R12, A8, C9, D8, D13. */
 class ConnectivityTest {
     private static final int ET = 600;
 
@@ -23,7 +23,10 @@ class ConnectivityTest {
                 .orElse(0);
     }
 
-    /** Quorum loss (Omni-Paxos): everybody can reach only S3; the leader can't reach a majority any more. */
+    /**
+     * The quorum-loss scenario from the Omni-Paxos paper: every node can reach only S3, so S3 is the only node that can
+     * reach a majority.
+     */
     @Seeds
     void R12_quorumLoss_theNodeInTheMiddleTakesOver(long seed) {
         SimCluster cluster = five(seed);
@@ -35,8 +38,9 @@ class ConnectivityTest {
     }
 
     /**
-     * Constrained election: the leader is cut off, and the node in the middle has a stale log. It can't win, and nobody else
-     * reaches a majority: Raft stands still until a link heals. A limit of Raft, stated and held to.
+     * The constrained-election scenario: the leader is isolated, and the only node that reaches a majority has a stale
+     * log and cannot win. Raft makes no progress until a link heals. This is a documented limitation of Raft, which
+     * this test confirms.
      */
     @Seeds
     void R12_constrainedElection_standsStillUntilALinkHeals(long seed) {
@@ -63,7 +67,7 @@ class ConnectivityTest {
         cluster.agree(8, 3, 10_000);
     }
 
-    /** Chained: S1-S2-S3-S4-S5. Those in the middle reach three. */
+    /** The nodes are connected in a chain, S1-S2-S3-S4-S5, so only the three inner nodes can reach a majority. */
     @Seeds
     void R12_chain_aNodeInTheMiddleLeadsAndTermsStayCalm(long seed) {
         SimCluster cluster = five(seed);
@@ -78,7 +82,7 @@ class ConnectivityTest {
         assertThat(term(cluster) - term).as("terms in a minute").isLessThanOrEqualTo(2);
     }
 
-    /** A leader that can send and not hear, or hear and not send, is replaced within four election timeouts. */
+    /** A leader that can send but not receive, or receive but not send, is replaced within four election timeouts. */
     @Seeds
     void R10_aLeaderThatIsDeafOrMuteIsReplaced(long seed) {
         for (boolean deaf : new boolean[] {true, false}) {
@@ -97,7 +101,10 @@ class ConnectivityTest {
         }
     }
 
-    /** A follower that hears nobody asks and asks; PreVote keeps it from deposing anybody. */
+    /**
+     * A follower that receives no messages keeps trying to start elections, but PreVote prevents it from deposing the
+     * leader.
+     */
     @Seeds
     void R10_aDeafFollowerDisturbsNobody(long seed) {
         SimCluster cluster = five(seed);
@@ -113,7 +120,10 @@ class ConnectivityTest {
         cluster.agree(8, 4, 5_000);
     }
 
-    /** One link goes up and down every fifth to two election timeouts, for a minute. */
+    /**
+     * One link is cut and healed 60 times, with each cut lasting between a fifth of an election timeout and two
+     * election timeouts.
+     */
     @Seeds
     void R10_aFlappingLinkDeposesNobodyForLong(long seed) {
         SimCluster cluster = five(seed);
@@ -146,7 +156,10 @@ class ConnectivityTest {
         cluster.awaitEqual(5_000);
     }
 
-    /** All pause for thirty seconds and wake together: what has come is read before timers fire, so no storm follows. */
+    /**
+     * All nodes pause for 30 seconds and resume together. Queued messages are processed before timers fire, so no
+     * election storm follows.
+     */
     @Seeds
     void C9_allPauseAndWakeWithoutAnElectionStorm(long seed) {
         SimCluster cluster = five(seed);
@@ -187,7 +200,10 @@ class ConnectivityTest {
         cluster.agree(8, 4, 5_000);
     }
 
-    /** S5: the receiver is killed at each chunk and rejoins. */
+    /**
+     * HAZARDS S5: a follower is killed at a different point of a snapshot transfer in each round, and then rejoins the
+     * group.
+     */
     @Seeds
     void S5_aCrashAtAnyChunkLeavesOldOrNewState(long seed) {
         SimCluster.Options options = new SimCluster.Options(
