@@ -5,13 +5,14 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Tells whether there is a key before each value in a table with blanks between its columns, where a value may have blanks,
- * too. Calls show it that have no value yet: {@code get x} or {@code get x nil}, against {@code get} or {@code get nil}.
+ * Detects whether a space-separated history table without a header has a key column before the value. Values may
+ * contain spaces too, so the decision is based on invocations that carry no value: {@code get x} or {@code get x nil}
+ * has a key, whereas {@code get} or {@code get nil} does not.
  */
 final class KeyColumn {
     private static final int CELLS_BEFORE = 3;
 
-    /** The evidence that a line gives. */
+    /** The evidence that a single table row gives about the presence of a key column. */
     private enum Said {
         NOTHING,
         KEY,

@@ -5,21 +5,29 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Decides whether a history can be explained by one register per key, each operation taking effect at one moment
- * between its call and its answer (Herlihy and Wing). Keys are independent, so each is checked on its own: by the order
- * of the log or by its versions where they decide, else by search. Nothing is promised across keys, and
- * nothing is checked. Stateless; without threads, clocks and dice, so that equal histories get equal verdicts.
+ * The linearizability checker (Herlihy and Wing). It decides whether a history is consistent with one register per key,
+ * where each operation takes effect atomically at some point between its invocation and its response.
+ *
+ * <p>Keys are independent, so each is checked separately: by Raft log order or by version order where these are
+ * conclusive, and otherwise by search. The store gives no guarantees across keys, and none are checked. The class is
+ * stateless and uses no threads, clocks or randomness, so equal histories get equal verdicts.
  */
 public final class Linearizability {
     private Linearizability() {}
 
-    /** @see #check(History, Budget, MinimumLoad) */
+    /**
+     * Checks a history for linearizability with the default budget and no minimum load.
+     *
+     * @see #check(History, Budget, MinimumLoad)
+     */
     public static Verdict check(History history) {
         return check(history, Budget.USUAL, MinimumLoad.ANY);
     }
 
     /**
-     * @param stepsMax of the search, per key
+     * Checks a history for linearizability with a step limit and no minimum load.
+     *
+     * @param stepsMax the maximum number of search steps per key
      * @see #check(History, Budget, MinimumLoad)
      */
     public static Verdict check(History history, long stepsMax) {
@@ -27,8 +35,10 @@ public final class Linearizability {
     }
 
     /**
-     * The verdict: violated if a key is (the one with the fewest operations, cut to the smallest window that shows it),
-     * else unknown if a search was given up or there was too little load, else ok.
+     * Checks a history for linearizability. If any key is not linearizable, the verdict is {@code VIOLATED} and
+     * describes the violating key with the fewest operations, shrunk to the smallest counterexample found. Otherwise
+     * the verdict is {@code UNKNOWN} if a search exhausted its budget or the history does not meet the minimum load,
+     * and {@code OK} in all other cases.
      */
     public static Verdict check(History history, Budget budget, MinimumLoad load) {
         Tally tally = new Tally(history);
@@ -45,13 +55,13 @@ public final class Linearizability {
         return verdict.with(tally.counts());
     }
 
-    /** Whether the verdict would be that; what shows it is not looked for. */
+    /** Returns whether the history has a linearizability violation, without shrinking it to a counterexample. */
     static boolean isViolated(History history, Budget budget) {
         return history.byKey().entrySet().stream()
                 .anyMatch(key -> decide(key.getKey(), key.getValue(), budget).kind() == Verdict.Kind.VIOLATED);
     }
 
-    /** The verdict on one key, by whichever engine is the cheapest that knows. */
+    /** Checks the operations of one key with the cheapest algorithm that is conclusive. */
     static Verdict decide(String key, List<Operation> operations, Budget budget) {
         return decide(key, operations, budget, new Tally(new History(operations)));
     }
@@ -70,7 +80,10 @@ public final class Linearizability {
         return search(key, operations, budget);
     }
 
-    /** Looks for answers that no order explains, and then for an order, first one without the writes that nobody saw. */
+    /**
+     * Checks one key by search. It first looks for responses that are impossible in any order, then searches for a
+     * linearization without the unobserved indeterminate writes, and includes those writes only if that fails.
+     */
     static Verdict search(String key, List<Operation> operations, Budget budget) {
         List<Operation> cut = ObservedWrites.cut(operations);
         Verdict impossible = StaleValueChecker.check(key, cut);
@@ -86,9 +99,9 @@ public final class Linearizability {
     }
 
     /**
-     * An unknown write whose value nobody saw need not have happened; each one left out halves the search.
-     * If there is no order without them there may be one with them (a version or a missing key
-     * betrays them), never the other way round.
+     * Drops writes with an unknown outcome whose value no read returned. They need not have taken effect, and each one
+     * dropped halves the search space. A linearization without them is also valid for the full history. The converse
+     * does not hold, because a version or a missing key can reveal such a write.
      */
     private static List<Operation> withoutUnseen(List<Operation> operations) {
         List<Operation> seen = new ArrayList<>();
@@ -110,7 +123,7 @@ public final class Linearizability {
         return false;
     }
 
-    /** What was found so far. */
+    /** Accumulates the per-key verdicts into an overall verdict and statistics. */
     private static final class Tally {
         private final History history;
         private Verdict verdict = Verdict.OK;

@@ -3,9 +3,10 @@ package kvctl.check;
 import java.util.Arrays;
 
 /**
- * The set of operations that stand in the order already; never changes. Numbers from {@code optional * 64} on are taken
- * nearly in their order, so the words of that part which are full are only counted: a set is as large as what is
- * concurrent, not as the history.
+ * An immutable bit set of the ids of the operations that a search has already linearized. Ids from
+ * {@code optionalWords * 64} upward are linearized roughly in ascending order, so the leading 64-bit words of that
+ * range that are completely set are only counted, not stored. The size of a set therefore depends on the concurrency,
+ * not on the length of the history.
  */
 final class LinearizedSet {
     private final int optional;
@@ -13,7 +14,12 @@ final class LinearizedSet {
     private final long[] words;
     private final int hash;
 
-    /** @param optional words for operations that may stay out for ever; they have the lowest numbers */
+    /**
+     * Creates an empty set of linearized operations.
+     *
+     * @param optionalWords the number of 64-bit words reserved for operations that may never be linearized; these
+     *     operations have the lowest ids
+     */
     LinearizedSet(int optional) {
         this(optional, 0, new long[optional]);
     }

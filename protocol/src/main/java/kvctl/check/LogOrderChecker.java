@@ -5,25 +5,31 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * The cheapest check of one key: the log itself says in which order the operations took effect, so it is enough that
- * the model can follow that order and that it keeps to the times. Such an order proves that the key
- * is fine. That it does not fit proves nothing: the index in the answer to a repeated write is that of the first try, which,
- * after a move of the shard, stands in another group's log.
+ * Checks one key by using the Raft log order as the candidate linearization, which is the cheapest check. If the
+ * register model accepts that order and it respects real-time order, the key is linearizable. A mismatch proves
+ * nothing: the response to a retried write carries the log index of the first attempt, which after a shard migration
+ * refers to another group's log.
  */
 final class LogOrderChecker {
-    /** An index is that of a write, of a cas or delete that changed nothing, or of all reads that saw it applied. */
+    /**
+     * Orders operations by log index, then writes before reads, then by invocation time. An index belongs to one write
+     * (possibly a CAS or delete that changed nothing) and to all reads that saw it as the last applied entry.
+     */
     private static final Comparator<Operation> LOG = Comparator.comparingLong(Operation::index)
             .thenComparing(Operation::write, Comparator.reverseOrder())
             .thenComparingLong(Operation::startNs);
 
     private LogOrderChecker() {}
 
-    /** True: the order of the log explains the key. False: it does not, or isn't known. */
+    /**
+     * Returns true if the Raft log order is a valid linearization of the key's operations, and false if it is not or if
+     * the log order is unknown.
+     */
     static boolean explains(List<Operation> operations) {
         List<Operation> order = new ArrayList<>(operations.size());
         for (Operation op : operations) {
             if (!op.done()) {
-                continue; // Need not have happened.
+                continue; // An operation without a response need not have taken effect.
             }
             boolean known = op.index() != Operation.NO_INDEX
                     && op.groupId() != Operation.NO_GROUP

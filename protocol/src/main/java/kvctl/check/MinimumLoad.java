@@ -4,23 +4,27 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a history must contain for an ok to mean anything: a cluster that answered next to nothing, or nothing while it
- * was broken, was not tested.
+ * The minimum coverage that a history needs for an {@code OK} verdict to be meaningful. A cluster that served almost no
+ * requests, or received none during a fault, has not really been tested.
  *
- * @param readsMin answered reads
- * @param writesMin writes that took effect
- * @param troubledMin operations that failed or whose outcome is unknown: without any the faults hit nobody
- * @param faults times in which something was broken
- * @param perFaultMin operations that were called in each of these times
+ * @param readsMin the minimum number of completed reads
+ * @param writesMin the minimum number of writes that took effect
+ * @param troubledMin the minimum number of operations that failed or have an unknown outcome; if there are none, the
+ *     faults affected no client
+ * @param faults the time intervals during which a fault was active
+ * @param perFaultMin the minimum number of operations invoked during each of these intervals
  */
 public record MinimumLoad(long readsMin, long writesMin, long troubledMin, List<Span> faults, long perFaultMin) {
-    /** Whatever there is, is enough. */
+    /** No minimum load: every history is sufficient. */
     public static final MinimumLoad ANY = new MinimumLoad(0, 0, 0, List.of(), 0);
 
-    /** From one time to another, both included, by the history's clock. */
+    /** A time interval on the history's clock. Both ends are inclusive. */
     public record Span(long fromNs, long toNs) {}
 
-    /** What there is too little of, in a line; empty if there is enough. */
+    /**
+     * Returns a one-line description of the first minimum that the history does not meet, or an empty result if it
+     * meets them all.
+     */
     public Optional<String> missing(History history) {
         long reads = 0;
         long writes = 0;

@@ -9,16 +9,17 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Finds the unknown writes that somebody certainly saw, and gives them an end: that of the first read that did.
- * Each is one that the search need not try to leave out, nor to put anywhere later.
+ * Finds writes with an unknown outcome that a read has definitely observed, and gives each the end time of the first
+ * such read. The search then need not try omitting those writes or placing them later.
  *
- * <p>A value was made by a last write, which stands at its end, from the value before. If only one write of the key can be
- * the last, it was, and so on with the value before.
+ * <p>Every value was produced by a last write, whose argument is the value or, for an append, its suffix. If only one
+ * write of the key can be that last write, it took effect. For an append, the same reasoning is then applied to the
+ * preceding value.
  */
 final class ObservedWrites {
     private final WriteIndex writers;
 
-    /** Writes that somebody saw. */
+    /** The writes that some read is known to have observed. */
     private final Set<Call> seen = new HashSet<>();
 
     private final Map<Call, Long> ends = new LinkedHashMap<>();
@@ -27,7 +28,9 @@ final class ObservedWrites {
         this.writers = new WriteIndex(operations);
     }
 
-    /** The operations; unknown writes that were seen have an end. */
+    /**
+     * Returns the operations with an end time set on each write that has an unknown outcome but was observed by a read.
+     */
     static List<Operation> cut(List<Operation> operations) {
         if (operations.stream().allMatch(Operation::done)) {
             return operations;
@@ -45,7 +48,10 @@ final class ObservedWrites {
         return cut;
     }
 
-    /** Goes back through the writes that made what was read, as far as they are certain and not known to be seen. */
+    /**
+     * Walks backward through the writes that produced the value of a read and marks them as observed. Stops at the
+     * first write that is ambiguous or already marked.
+     */
     private void walk(Operation reader) {
         String value = reader.value();
         Operation last = writers.only(value);

@@ -3,15 +3,17 @@ package kvctl.check;
 import java.util.Locale;
 
 /**
- * One call of one client and how it ended, as the client saw it. Keys and values are bytes as ISO-8859-1 text.
+ * One operation in a history: a client's invocation and its outcome, as the client observed them. Keys and values are
+ * bytes represented as ISO-8859-1 strings.
  *
- * @param endNs when the answer was there; {@link #OPEN} if it never came
- * @param value what a get returned, null: no such key
- * @param version that the answer told: of the value read, that the write took, or that a cas or delete found instead
- * (0: no such key); {@link #NOT_TOLD} if histories have no versions
- * @param effective a write that took effect; false for a cas or delete that did not, and for reads
- * @param groupId group in whose log the answer stands, {@link #NO_GROUP} if that is not known
- * @param index of a write's entry in that log, or of the last entry that the read saw applied; {@link #NO_INDEX}
+ * @param endNs the time at which the response arrived, or {@link #OPEN} if it never did
+ * @param value the value that a get returned, or null if the key did not exist
+ * @param version the version in the response: that of the value read, the one assigned to a write, or the one found by
+ *     a CAS or delete that changed nothing (0 if the key did not exist); {@link #NOT_TOLD} if the history has no
+ *     versions
+ * @param effective true for a write that took effect; false for reads and for a CAS or delete that changed nothing
+ * @param groupId the Raft group to whose log {@code index} refers, or {@link #NO_GROUP} if unknown
+ * @param index the log index of a write, or the last applied index that a read saw; {@link #NO_INDEX} if unknown
  */
 public record Operation(
         Call call,
@@ -22,34 +24,37 @@ public record Operation(
         boolean effective,
         int groupId,
         long index) {
-    /** End of an operation whose answer never came: it may take effect at any later time (HAZARDS E11). */
+    /**
+     * The end time of an operation that never received a response and may therefore take effect at any later time
+     * (HAZARDS E11).
+     */
     public static final long OPEN = Long.MAX_VALUE;
 
     public static final long NOT_TOLD = -1;
     public static final int NO_GROUP = -1;
     public static final long NO_INDEX = 0;
 
-    /** What was called. */
+    /** The type of a register operation. */
     public enum Kind {
-        /** Reads the value. */
+        /** Reads the value of a key. */
         GET,
-        /** Replaces the value. */
+        /** Replaces the value of a key. */
         PUT,
-        /** Puts something behind the value; a missing key counts as empty. */
+        /** Appends to the value of a key. A missing key is treated as empty. */
         APPEND,
-        /** Removes the key; changes nothing if there is none. */
+        /** Removes the key, and has no effect if the key does not exist. */
         DELETE,
-        /** Replaces the value if its version, or it itself, is as expected. */
+        /** Compare-and-set: replaces the value if the key has the expected version or value. */
         CAS
     }
 
-    /** How it ended. */
+    /** The outcome of an operation as observed by the client. */
     public enum Outcome {
-        /** Answered. */
+        /** The operation completed and returned a result. */
         DONE,
-        /** Definitely without effect. */
+        /** The operation definitely had no effect. */
         FAILED,
-        /** May have taken effect, or may still do so. */
+        /** The outcome is indeterminate: the operation may have taken effect, or may still do so. */
         UNKNOWN
     }
 
@@ -59,7 +64,7 @@ public record Operation(
         }
     }
 
-    /** This, as an entry of a group's log. */
+    /** Returns a copy of this operation with the given Raft group and log index. */
     public Operation at(int newGroupId, long newIndex) {
         return new Operation(call, endNs, outcome, value, version, effective, newGroupId, newIndex);
     }
@@ -92,17 +97,20 @@ public record Operation(
         return kind() != Kind.GET;
     }
 
-    /** It happened, and was over at its end; otherwise it may never have happened. */
+    /**
+     * Returns whether the operation has an end time, by which it had finished. An operation without one may never have
+     * taken effect.
+     */
     boolean ends() {
         return endNs != OPEN;
     }
 
-    /** A cas that expects a value, not a version. */
+    /** Returns whether this is a CAS that expects a value rather than a version. */
     boolean expectsValue() {
         return call.expectedValue() != null;
     }
 
-    /** For reports: {@code p3 append k "x" -> v7 [120..340]}. */
+    /** Formats the operation for reports, for example {@code p3 append k "x" -> v7 [120..340]}. */
     @Override
     public String toString() {
         StringBuilder out = new StringBuilder(process() == History.NOBODY ? "at first" : "p" + process());

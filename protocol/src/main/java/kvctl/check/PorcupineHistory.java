@@ -8,10 +8,13 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Operations as tests in Go keep them for Porcupine: {@code ClientId}, {@code Input}, {@code Call}, {@code Output} and
- * {@code Return}, with the inputs and outputs of the key-value services in MIT's course. {@code Op} is 0 for a get, 1 for a put
- * and 2 for an append, or says it. Where inputs have a {@code Version}, a put is for that version only; where they have none, a
- * missing key reads as an empty string, unless an answer says {@code ErrNoKey}. Names may have small letters.
+ * Builds a history from operations that Go tests recorded for the Porcupine checker. Each has the fields
+ * {@code ClientId}, {@code Input}, {@code Call}, {@code Output} and {@code Return}, with the inputs and outputs of the
+ * key-value labs in MIT's distributed systems course. {@code Op} is 0 for get, 1 for put and 2 for append, or the name
+ * of the operation.
+ *
+ * <p>If inputs have a {@code Version}, a put is conditional on that version. If they do not, a missing key reads as an
+ * empty string, unless some response reports {@code ErrNoKey}. Field names are case-insensitive.
  */
 final class PorcupineHistory {
     private static final Set<String> INPUT = Set.of("op", "key", "value", "version");
@@ -36,7 +39,11 @@ final class PorcupineHistory {
                 new History(List.copyOf(operations), readsEmpty && !readsMissing ? "" : null), null);
     }
 
-    /** @param fields of an operation, with their names as Go has them */
+    /**
+     * Parses one Porcupine operation and adds it to the history.
+     *
+     * @param fields the fields of the operation, keyed by their Go names
+     */
     void add(Map<?, ?> fields, int line, int column, int source) throws HistoryFormatException {
         Event operation = Event.of(plain(fields), line, column, source);
         Event input = part(operation, "input", INPUT);
@@ -54,11 +61,13 @@ final class PorcupineHistory {
                     : new Call(call.process(), kind, key, value, Operation.NOT_TOLD, null, startNs);
         }
         long endNs = number(operation, "return");
-        boolean isOpen = endNs == Operation.OPEN || endNs == 0 && startNs > 0; // As Go leaves what was never set.
+        // A return time of 0 is Go's zero value for a field that was never set.
+        boolean isOpen = endNs == Operation.OPEN || endNs == 0 && startNs > 0;
         if (!isOpen && endNs < startNs) {
             throw operation.error("the operation returns before it is called");
         }
-        if (isOpen && operation.get("output") == null) { // No answer is there to be read.
+        if (isOpen && operation.get("output") == null) {
+            // The operation never returned, so there is no output to parse.
             operations.add(call.unknown());
             return;
         }

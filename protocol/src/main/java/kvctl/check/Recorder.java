@@ -14,20 +14,25 @@ import kvctl.client.Programs;
 import kvctl.client.Result;
 
 /**
- * Writes down what a client does and sees, by one monotonic clock. Thread-safe. After an unknown outcome
- * the process that called is over: go on under another number, and leave a key alone after some eight unknown writes,
- * each of which can double the search.
+ * Records a history of the operations sent through it, timed by a single monotonic clock. Thread-safe.
+ *
+ * <p>After an unknown outcome, the caller must retire the process and continue under a new process id. It should also
+ * stop using a key after about eight writes with unknown outcomes, because each one can double the search space.
  */
 public final class Recorder {
     private final LongSupplier clockNs;
     private final List<Operation> operations = new ArrayList<>();
 
-    /** Sent and not answered yet, by a number of their own. */
+    /** The invocations that are still waiting for a response, keyed by a unique id. */
     private final Map<Long, Call> underWay = new LinkedHashMap<>();
 
     private long calls;
 
-    /** @param clockNs monotonic, the same for all who record here */
+    /**
+     * Creates a recorder with an empty history.
+     *
+     * @param clockNs a monotonic clock in nanoseconds, shared by all clients that use this recorder
+     */
     public Recorder(LongSupplier clockNs) {
         this.clockNs = clockNs;
     }
@@ -57,13 +62,18 @@ public final class Recorder {
         return record(begun, client.casAsync(key, expected, value));
     }
 
-    /** A cas that expects a value, in a cluster of somebody's own program. */
+    /**
+     * Sends and records a CAS that expects a value rather than a version, for clusters that run an external program.
+     */
     public CompletableFuture<Result> casValue(KvClient client, int process, byte[] key, byte[] expected, byte[] value) {
         Begun begun = begin(Call.casValue(process, text(key), text(expected), text(value), clockNs.getAsLong()));
         return record(begun, Programs.cas(client, key, expected, value));
     }
 
-    /** All that was called so far; what is still under way is unknown, because others may have seen it already. */
+    /**
+     * Returns a snapshot of all operations invoked so far. Operations that are still in flight are included with an
+     * unknown outcome, because other clients may already have observed their effects.
+     */
     public synchronized History history() {
         List<Operation> all = new ArrayList<>(operations);
         underWay.values().forEach(call -> all.add(call.unknown()));
@@ -98,9 +108,9 @@ public final class Recorder {
 
     private static Operation answered(Call call, Result result, long endNs) {
         if (result.mayBeLost()) {
-            return call.unknown(); // It takes effect at any later time, or never.
+            return call.unknown(); // A write that may still be lost can take effect at any later time, or never.
         }
-        // Programs know no versions; they tell only whether there is such a key.
+        // External programs have no versions; they report only whether the key exists.
         boolean isTold = result.done() ? result.version() != 0 : result.version() == 0 || call.expectedValue() == null;
         long version = isTold ? result.version() : Operation.NOT_TOLD;
         Operation operation = call.kind() == Operation.Kind.GET

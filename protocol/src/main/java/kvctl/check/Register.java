@@ -3,31 +3,38 @@ package kvctl.check;
 import java.util.List;
 
 /**
- * The model: one key with a value and a version. Each effective write gives it a greater version; a missing key
- * remembers the version of its deletion.
+ * The sequential model of one key: a register with a value and a version. Every write that takes effect increases the
+ * version, and a deleted key retains the version of its deletion.
  *
  * @param known how much of the value is known
- * @param value null: there is no such key
- * @param version of the last effective write, or, if not {@code exact}, something below it
- * @param exact false after a write whose version nobody told
+ * @param value the value or its known suffix; null if the key does not exist
+ * @param version the version of the last write that took effect or, if not {@code exact}, an exclusive lower bound on
+ *     it
+ * @param exact false after a write whose version was not reported
  */
 record Register(Known known, String value, long version, boolean exact) {
     static final Register INITIAL = new Register(Known.ALL, null, 0, true);
 
-    /** Any key: the beginning of a window of which nobody knows what was before. Its version may be 0. */
+    /**
+     * The unconstrained register state, used at the start of a window of operations whose preceding state is unknown.
+     * Its version may be 0.
+     */
     static final Register ANYTHING = new Register(Known.NOTHING, null, -1, false);
 
-    /** How much is known of a value. */
+    /** How much the model knows about the register's value. */
     enum Known {
-        /** All of it. */
+        /** The entire value is known. */
         ALL,
-        /** That there is one, and how it ends. */
+        /** The key is known to exist, but only a suffix of its value is known. */
         END,
-        /** Not even whether there is one. */
+        /** Nothing is known, not even whether the key exists. */
         NOTHING
     }
 
-    /** The states after the operation, had it happened now; none: it can't have happened now. */
+    /**
+     * Returns the possible register states after applying an operation in this state. An empty list means that the
+     * operation cannot be linearized here.
+     */
     List<Register> step(Operation op) {
         return switch (op.kind()) {
             case GET -> read(op);
@@ -78,11 +85,15 @@ record Register(Known known, String value, long version, boolean exact) {
     }
 
     private List<Register> unknownCas(Operation op) {
-        List<Register> matching = expected(op); // If it did nothing, it need not stand in the order.
+        // An indeterminate CAS that changed nothing can simply be left out of the linearization.
+        List<Register> matching = expected(op);
         return matching.isEmpty() ? List.of() : matching.get(0).written(Known.ALL, op.argument(), op);
     }
 
-    /** This, if a cas finds what it expects. */
+    /**
+     * Returns this state, refined by the assumption that the condition of a CAS holds, or an empty list if it cannot
+     * hold.
+     */
     private List<Register> expected(Operation op) {
         if (op.expectsValue()) {
             return having(op.call().expectedValue(), Operation.NOT_TOLD);
@@ -99,7 +110,10 @@ record Register(Known known, String value, long version, boolean exact) {
         return known == Known.ALL && value == null;
     }
 
-    /** This, if there can be no such key. */
+    /**
+     * Returns this state, refined by the assumption that the key does not exist, or an empty list if the key must
+     * exist.
+     */
     private List<Register> missing() {
         if (known == Known.NOTHING) {
             return List.of(new Register(Known.ALL, null, version, exact));
@@ -107,7 +121,10 @@ record Register(Known known, String value, long version, boolean exact) {
         return surelyMissing() ? List.of(this) : List.of();
     }
 
-    /** This, if the key can have this value and version. */
+    /**
+     * Returns this state, refined by the assumption that the key has the given value and version, or an empty list if
+     * that is impossible.
+     */
     private List<Register> having(String seen, long told) {
         return switch (known) {
             case ALL -> seen.equals(value) ? at(told) : List.of();
@@ -116,7 +133,10 @@ record Register(Known known, String value, long version, boolean exact) {
         };
     }
 
-    /** This, if there can be such a key, with this version. */
+    /**
+     * Returns this state, refined by the assumption that the key exists with the given version, or an empty list if
+     * that is impossible.
+     */
     private List<Register> existing(long told) {
         if (known == Known.NOTHING) {
             return new Register(Known.END, "", version, exact).at(told);
@@ -124,7 +144,10 @@ record Register(Known known, String value, long version, boolean exact) {
         return value == null ? List.of() : at(told);
     }
 
-    /** This, if its version can be the one that was told. */
+    /**
+     * Returns this state, refined by the assumption that the key has the reported version, or an empty list if that is
+     * impossible.
+     */
     private List<Register> at(long told) {
         if (told == Operation.NOT_TOLD) {
             return List.of(this);

@@ -9,13 +9,13 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * Looks for an order of one key's operations that the model can follow: Wing and Gong's search with Lowe's cache of
- * visited (set of done operations, state) pairs. Exponential in the worst case, so it gives up when its budget is spent.
- * Two things keep it short: unknown writes are put in only where nothing else fits, and writes whose versions were
- * told are put in by their versions only.
+ * Searches for a linearization of one key's operations, using the Wing and Gong algorithm with Lowe's cache of visited
+ * (linearized set, state) pairs. The search is exponential in the worst case, so it gives up when its budget is
+ * exhausted. Two optimizations prune it: writes with an unknown outcome are tried only when no other operation fits,
+ * and writes with reported versions are tried only in version order.
  */
 final class Search {
-    /** One end of an operation in the list of events that are left. */
+    /** An invocation or response in the doubly linked list of events that have not been linearized yet. */
     private static final class Event {
         final int id;
         final Operation call;
@@ -23,13 +23,17 @@ final class Search {
         Event previous;
         Event next;
 
-        /** @param call null: this is the end of the operation */
+        /**
+         * Creates a list entry for an invocation or a response.
+         *
+         * @param call the operation if this is its invocation, or null if this is its response
+         */
         Event(int id, Operation call) {
             this.id = id;
             this.call = call;
         }
 
-        /** Takes start and end of an operation out of the list. */
+        /** Unlinks this invocation and its response from the event list. */
         void lift() {
             previous.next = next;
             next.previous = previous;
@@ -49,11 +53,11 @@ final class Search {
         }
     }
 
-    /** An operation that was put next in the order, and what was before. */
+    /** An entry of the backtracking stack: the operation that was linearized, and the search state before that step. */
     private record Choice(Event event, Register state, LinearizedSet taken, int branch) {}
 
     private record Visited(LinearizedSet taken, Register state) {
-        /** Roughly. */
+        /** Returns the approximate memory footprint of this cache entry. */
         int bytes() {
             return STATE_BYTES
                     + taken.bytes()
@@ -61,10 +65,10 @@ final class Search {
         }
     }
 
-    /** So many steps between two looks at the time. */
+    /** The number of search steps between two checks of the time limit. */
     private static final int STEPS_PER_LOOK = 1024;
 
-    /** Of the objects that a remembered state is made of, without what they hold. */
+    /** The approximate overhead in bytes of one visited-state cache entry, excluding its bit set words and value. */
     private static final int STATE_BYTES = 200;
 
     private final String key;
@@ -72,12 +76,18 @@ final class Search {
     private final Budget budget;
     private final Event head = new Event(-1, null);
 
-    /** The numbers of the operations: first those that need not happen, then, from a new word on, the others by start. */
+    /**
+     * The operations, indexed by id. Optional operations (those without an end time) come first; the others follow in
+     * invocation order, starting at the next multiple of 64.
+     */
     private Operation[] byId;
 
     private int optionalWords;
 
-    /** For each operation the write with the next lower version, which must be done before; -1: none. */
+    /**
+     * For each operation id, the id of the write with the next lower version, which must be linearized first, or -1 if
+     * there is none.
+     */
     private int[] writtenBefore;
 
     private final List<Choice> choices = new ArrayList<>();
@@ -92,7 +102,11 @@ final class Search {
         this.budget = budget;
     }
 
-    /** @param first state before all operations */
+    /**
+     * Runs the search for a linearization and returns the verdict.
+     *
+     * @param initialState the state of the register before all operations
+     */
     Verdict run(Register first) {
         int answersLeft = link();
         Register state = first;
@@ -133,7 +147,8 @@ final class Search {
                 at = head.next;
                 branch = 0;
             } else {
-                // An operation ends here that is not in the order yet: what was chosen last was wrong.
+                // Reached the response of an operation that is not linearized yet, so the last choice was wrong:
+                // backtrack.
                 remember(at);
                 if (choices.isEmpty()) {
                     return violated();
@@ -155,7 +170,7 @@ final class Search {
         return writtenBefore[event.id] < 0 || taken.has(writtenBefore[event.id]);
     }
 
-    /** Why the search has to stop; null: go on. */
+    /** Returns the reason for giving up if the search budget is exhausted, or null if the search may continue. */
     private String spent(long steps) {
         if (steps > budget.stepsMax()) {
             return "gave up '" + key + "' after " + budget.stepsMax() + " steps";
@@ -168,7 +183,10 @@ final class Search {
                 : null;
     }
 
-    /** Makes the list of all starts and ends by time; at equal times starts come first, so that ties are concurrent. */
+    /**
+     * Builds the linked list of all invocations and responses in time order, and returns the number of operations that
+     * must be linearized. At equal times invocations come first, so that such operations count as concurrent.
+     */
     private int link() {
         number();
         orderByVersions();
@@ -243,7 +261,11 @@ final class Search {
         return Verdict.violated(key, reason(key, operations.size(), shown), shown);
     }
 
-    /** @param shown the longest order of the operations, and last one that can't follow */
+    /**
+     * Formats the explanation of a violation that the search found.
+     *
+     * @param counterexample the longest partial linearization, followed by an operation that cannot extend it
+     */
     static String reason(String key, int operations, List<Operation> shown) {
         int last = shown.size() - 1;
         String after = last == 0 ? "" : last == 1 ? "after the first, " : "after " + last + " of them, ";

@@ -7,24 +7,35 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Cuts what is violated down to what a human can look at. Every cut only makes it easier to explain what is left, so what
- * is left and can't be explained is a violation of the whole: the end is cut off by making writes under way unknown; the
- * beginning, by supposing that anything may have been there and that writes under way may have been before; single
- * operations go that change nothing, or unknown writes that nobody saw.
+ * Shrinks the operations of a non-linearizable key to a counterexample small enough for a person to read. Every
+ * reduction only relaxes constraints, so a violation in the reduced history is also a violation in the original. There
+ * are three reductions:
+ * <ul>
+ * <li>The end is truncated, and writes in flight at that time become indeterminate.
+ * <li>The start is truncated, assuming that the initial state is arbitrary and that writes in flight may have taken
+ *     effect earlier.
+ * <li>Operations that change nothing and unobserved indeterminate writes are removed.
+ * </ul>
  */
 final class Shrink {
     private static final long STEPS_PER_TRY = 100_000;
 
-    /** Where an answer alone shows the violation, few operations do, and those are judged in few steps. */
+    /**
+     * The step limit per shrinking attempt when {@link StaleValueChecker} found the violation. A few operations are
+     * then enough to show it, and checking them takes few steps.
+     */
     private static final long STEPS_PER_SHORT_TRY = 5_000;
 
     private final String key;
     private final Budget budget;
 
-    /** What stands behind each call that is left. */
+    /**
+     * Maps each invocation in the shrunk history, including rewritten ones, to the operation that was originally
+     * recorded.
+     */
     private final Map<Call, Operation> recorded = new IdentityHashMap<>();
 
-    /** Found by {@link StaleValueChecker}. */
+    /** Whether {@link StaleValueChecker} detects the violation, so that no search is needed. */
     private final boolean isPlain;
 
     private Register first = Register.INITIAL;
@@ -39,12 +50,16 @@ final class Shrink {
         this.budget = new Budget(steps, budget.bytesMax(), budget.expired());
     }
 
-    /** The verdict on the smallest window that was found; the given one, if nothing could be cut. */
+    /**
+     * Returns a verdict for the smallest violating window of operations that could be found. Falls back to the
+     * explanation in the original verdict if the search cannot confirm the violation.
+     */
     static Verdict shrink(Verdict found, List<Operation> operations, Budget budget) {
         Shrink shrink = new Shrink(found.key(), operations, budget);
         shrink.cutEnd();
+        // The version check gives a more concise reason than the search.
         Verdict verdict =
-                VersionOrderChecker.check(found.key(), shrink.window); // Says it in fewer words than a search.
+                VersionOrderChecker.check(found.key(), shrink.window);
         shrink.cutBeginning();
         shrink.dropReaders();
         shrink.window.sort(Comparator.comparingLong(Operation::startNs));
@@ -63,7 +78,10 @@ final class Shrink {
                 false);
     }
 
-    /** The operations as they were judged: an answer that came too late to count is none. */
+    /**
+     * Returns the recorded operations as the checker treated them: an operation whose response lies outside the window
+     * has an unknown outcome.
+     */
     private List<Operation> asJudged(List<Operation> cut) {
         return cut.stream()
                 .map(op -> op.done()
@@ -72,12 +90,14 @@ final class Shrink {
                 .toList();
     }
 
-    /** The operations with the answers that they got after all. */
+    /**
+     * Returns the recorded operations with the responses that they actually received, even those outside the window.
+     */
     private List<Operation> asRecorded(List<Operation> cut) {
         return cut.stream().map(op -> recorded.get(op.call())).toList();
     }
 
-    /** Cuts at the earliest answer at which it is violated already. */
+    /** Truncates the window at the earliest response by which the history is already non-linearizable. */
     private void cutEnd() {
         long[] ends = window.stream()
                 .filter(Operation::done)
@@ -103,7 +123,10 @@ final class Shrink {
         }
     }
 
-    /** Cuts at the latest start from which on it is violated; begins with short windows, which are quick to judge. */
+    /**
+     * Truncates the window to start at the latest invocation from which it is still non-linearizable. Short windows are
+     * tried first, because they are quick to check.
+     */
     private void cutBeginning() {
         List<Operation> all = window;
         long[] starts =
@@ -129,7 +152,10 @@ final class Shrink {
         }
     }
 
-    /** What begins with a start, in a form that is violated; null if none is. */
+    /**
+     * Returns the operations from time {@code starts[i]} onward if they are non-linearizable from any initial state, in
+     * simplified form where that preserves the violation. Otherwise returns null.
+     */
     private List<Operation> violatedFrom(List<Operation> all, long[] starts, int i) {
         List<Operation> cut = from(all, starts[i]);
         List<Operation> simple = simple(cut);
@@ -139,7 +165,10 @@ final class Shrink {
         return isViolated(cut, Register.ANYTHING) ? cut : null;
     }
 
-    /** Leaves out operations that change nothing, in ever smaller groups. */
+    /**
+     * Removes operations that do not change the register, in chunks of decreasing size, as long as the violation
+     * remains.
+     */
     private void dropReaders() {
         int readers = (int) window.stream().filter(Shrink::changesNothing).count();
         for (int size = Math.max(1, readers / 2); size >= 1; size /= 2) {
@@ -158,7 +187,10 @@ final class Shrink {
         }
     }
 
-    /** Leaves out {@code count} operations that change nothing, behind the first {@code skip} of them. */
+    /**
+     * Removes {@code count} of the operations that do not change the register, after skipping the first {@code skip} of
+     * them.
+     */
     private static List<Operation> without(List<Operation> operations, int skip, int count) {
         List<Operation> fewer = new ArrayList<>();
         int found = 0;
@@ -179,8 +211,9 @@ final class Shrink {
     }
 
     /**
-     * Without the unknown writes whose values nobody read: each could double the search. So that nobody else can miss them,
-     * what depends on what it finds is left out if it did nothing, and else happens whatever it finds.
+     * Removes indeterminate writes whose values were never read, because each can double the search space. Conditional
+     * operations might depend on the removed writes, so a failed CAS is removed too, and any other CAS or effective
+     * delete becomes unconditional.
      */
     List<Operation> simple(List<Operation> operations) {
         List<Operation> kept = new ArrayList<>();
@@ -213,7 +246,10 @@ final class Shrink {
         return new Search(key, operations, budget).run(start).kind() == Verdict.Kind.VIOLATED;
     }
 
-    /** What was known at this time. */
+    /**
+     * Returns the history as it was known at {@code timeNs}: writes still in flight become indeterminate, and reads in
+     * flight are dropped.
+     */
     static List<Operation> until(List<Operation> operations, long timeNs) {
         List<Operation> cut = new ArrayList<>();
         for (Operation op : operations) {
@@ -230,8 +266,9 @@ final class Shrink {
     }
 
     /**
-     * What happened from this time on. An operation under way may stand before one that is left out, so it says nothing
-     * any more, and if it is a write it may be missing.
+     * Returns the history from {@code timeNs} onward. An operation in flight at that time may be ordered before one
+     * that was removed, so its response no longer constrains anything: a write becomes indeterminate, and any other
+     * operation is dropped.
      */
     static List<Operation> from(List<Operation> operations, long timeNs) {
         List<Operation> cut = new ArrayList<>();

@@ -5,11 +5,14 @@ import java.io.Reader;
 import java.util.Locale;
 import kvctl.text.Confusables;
 
-/** A text, character by character, and where in it one is. */
+/**
+ * A buffered character reader with lookahead that tracks the line and column for error messages. It also has the lexing
+ * helpers that the history parsers share.
+ */
 final class SourceReader {
     static final int END = -1;
 
-    /** What decoders put where they can't read. */
+    /** The Unicode replacement character, which decoders substitute for malformed input. */
     private static final char UNREADABLE = '\ufffd';
 
     private static final int NAME_CHARS_MAX = 1000;
@@ -27,7 +30,11 @@ final class SourceReader {
         this(reader, 0);
     }
 
-    /** @param source number of the file, from 0 */
+    /**
+     * Creates a reader for one of several input files.
+     *
+     * @param source the zero-based index of the file
+     */
     SourceReader(Reader reader, int source) {
         this.reader = reader;
         this.source = source;
@@ -37,7 +44,7 @@ final class SourceReader {
         return source;
     }
 
-    /** Something was looked at. */
+    /** Returns whether reading from the underlying input has started. */
     boolean isBegun() {
         return begun;
     }
@@ -54,7 +61,10 @@ final class SourceReader {
         return peek(0);
     }
 
-    /** The character so far ahead, less than half a buffer; {@link #END}. */
+    /**
+     * Returns the character {@code ahead} positions after the current one without consuming it, or {@link #END} at the
+     * end of the input. The lookahead must be less than half the buffer size.
+     */
     int peek(int ahead) throws IOException {
         while (from + ahead >= to) {
             if (from > 0) {
@@ -88,7 +98,7 @@ final class SourceReader {
         return c;
     }
 
-    /** Takes this character, or complains. */
+    /** Consumes the expected character, or throws a {@link HistoryFormatException} if another character is next. */
     void expect(char wanted, String where) throws IOException {
         if (peek() != wanted) {
             if (Confusables.typed(peek()) != null) {
@@ -99,7 +109,10 @@ final class SourceReader {
         next();
     }
 
-    /** Takes what is left of the line, and its end, whichever system wrote it. */
+    /**
+     * Consumes and returns the rest of the line. Both CR and LF terminate a line, and the terminator is consumed but
+     * not returned.
+     */
     String line(int charsMax) throws IOException {
         StringBuilder rest = new StringBuilder();
         while (peek() != END) {
@@ -121,12 +134,14 @@ final class SourceReader {
         return rest.toString();
     }
 
-    /** The line that Markdown has before and behind a text. */
+    /**
+     * Returns whether the reader is at the start of a Markdown code fence (a line that starts with three backticks).
+     */
     boolean isAtFence() throws IOException {
         return column == 1 && peek() == '`' && peek(1) == '`' && peek(2) == '`';
     }
 
-    /** Goes to the end of the line. */
+    /** Skips to the end of the current line. */
     void skipLine() throws IOException {
         while (peek() != '\n' && peek() != END) {
             next();
@@ -134,8 +149,8 @@ final class SourceReader {
     }
 
     /**
-     * Takes characters up to one that ends a name or number. Odd ones are refused: no verdict may rest on what a program
-     * put there.
+     * Reads a name or number up to the next whitespace or delimiter. Invisible and look-alike characters are rejected,
+     * because a verdict must not depend on characters that an editor or a copy and paste inserted.
      */
     String name(String ends) throws IOException {
         int start = column;
@@ -160,13 +175,13 @@ final class SourceReader {
                 Confusables.advice(character) + ", or put the whole value between two \" if it is part of the value");
     }
 
-    /** Takes a string in quotes; both formats have the same escapes. */
+    /** Reads a double-quoted string. EDN and JSON use the same escape sequences. */
     String quoted() throws IOException {
         int startLine = line;
         int startColumn = column;
         expect('"', "at the beginning of a string");
         StringBuilder string = new StringBuilder();
-        int missed = 0; // What looks like the end of the string, and is none.
+        int missed = 0; // The first typographic quote, which looks like a closing quote but is not one.
         int missedLine = 0;
         int missedColumn = 0;
         int c = next();
@@ -179,7 +194,8 @@ final class SourceReader {
             string.append(c == '\\' ? escaped() : (char) c);
             c = next();
         }
-        if (missed != 0 && (c == END || Character.isLetterOrDigit(peek()))) { // What ended it began the next string.
+        if (missed != 0 && (c == END || Character.isLetterOrDigit(peek()))) {
+            // The quote that closed this string was really the opening quote of the next one.
             throw new HistoryFormatException(
                     missedLine, missedColumn, Confusables.named(missed) + " does not end a string: type \" instead");
         }
@@ -221,7 +237,10 @@ final class SourceReader {
         return c == END ? "the end" : "'" + (char) c + "'";
     }
 
-    /** The string in quotes, for both formats; what is not plain ASCII is escaped. */
+    /**
+     * Returns the string as a quoted literal that is valid in both EDN and JSON. Characters outside printable ASCII are
+     * escaped.
+     */
     static String quote(String string) {
         StringBuilder out = new StringBuilder(string.length() + 2).append('"');
         for (int i = 0; i < string.length(); i++) {

@@ -9,18 +9,24 @@ import java.util.Set;
 import java.util.function.ToLongFunction;
 
 /**
- * Finds answers of one key that no order explains, without a search. An operation that sees a value stands behind the
- * write that left it, with no other write between them. So an answer is wrong if no write can have left the value by then, or
- * if each that did was over before another value was there, and that before the operation was called. Only convicts: where
- * it finds nothing, {@link Search} may still find that there is no order.
+ * Finds stale or never-written values in the responses for one key, without a search. An operation that observes a
+ * value must be linearized after the write that produced it, with no other write in between. A response is therefore
+ * impossible if no write can have produced the value in time, or if every such write had completed before an operation
+ * that shows a different value, which in turn had completed before the observer was invoked.
+ *
+ * <p>This check can only prove violations. If it finds none, {@link LinearizationSearch} may still find that no
+ * linearization exists.
  */
 final class StaleValueChecker {
-    /** The value that an append leaves; only its end is known. */
+    /** A placeholder for the value after an append, of which only the suffix is known. */
     private static final Object LONGER = new Object();
 
-    /** An operation found this value at some time from start to end; null: there was no such key. */
+    /**
+     * Records that an operation observed {@code value} at some point between {@code startNs} and {@code endNs}. A null
+     * value means that the key did not exist.
+     */
     private record Sight(Operation by, String value, long startNs, long endNs) {
-        /** The value that the operation found, by its answer; null: none. */
+        /** Returns the observation implied by an operation's response, or null if the response reveals no value. */
         static Sight of(Operation op) {
             boolean foundNone = op.kind() == Operation.Kind.DELETE && op.done() && !op.effective()
                     || happened(op) && op.call().expectedVersion() == 0;
@@ -32,9 +38,12 @@ final class StaleValueChecker {
     }
 
     /**
-     * The values that were there, as told by operations that were over at some time.
+     * Summarizes the values that the key is known to have held, according to the operations that had completed by some
+     * point in time.
      *
-     * @param last the one that was called last, {@code other} the last of those that tell of another value; null: none
+     * @param last the most recently invoked of these operations, or null if there is none
+     * @param other the most recently invoked one that shows a different value than {@code last}, or null if there is
+     *     none
      */
     private record Shown(Operation last, Object value, Operation other) {
         Shown and(Operation op, Object shown) {
@@ -54,18 +63,22 @@ final class StaleValueChecker {
     private final String key;
     private final WriteIndex writers;
 
-    /** Those that surely happened, by end, and what was known when each of them was over. */
+    /**
+     * The operations that definitely took place, sorted by end time. {@code summaries[i]} describes the first {@code i}
+     * of them.
+     */
     private final List<Operation> over;
 
     private final Shown[] shown;
 
-    /** Appends of which it was looked at what they found. */
+    /** The appends whose preceding value has already been checked. */
     private final Set<Call> followed = new HashSet<>();
 
     private StaleValueChecker(String key, List<Operation> operations) {
         this.key = key;
         List<Operation> writes = new ArrayList<>(operations);
-        Call nothing = Call.delete(History.NOBODY, key, Long.MIN_VALUE); // As if what was there at first was deleted.
+        // Model the initially missing key as a delete that precedes all operations.
+        Call nothing = Call.delete(History.NOBODY, key, Long.MIN_VALUE);
         writes.add(nothing.written(Long.MIN_VALUE, Operation.NOT_TOLD));
         this.writers = new WriteIndex(writes);
         this.over = operations.stream()
@@ -83,7 +96,11 @@ final class StaleValueChecker {
         }
     }
 
-    /** @param operations as {@link ObservedWrites} leaves them. @return null: nothing was found */
+    /**
+     * Returns a verdict for the first impossible response found, or null if there is none.
+     *
+     * @param operations the operations of one key, after {@link ObservedWrites} has inferred their end times
+     */
     static Verdict check(String key, List<Operation> operations) {
         StaleValueChecker check = new StaleValueChecker(key, operations);
         for (Operation op : operations) {
@@ -100,7 +117,10 @@ final class StaleValueChecker {
         return op.effective() || !op.done() && op.ends();
     }
 
-    /** Judges what was seen and, if only one append can have left it, what that found. */
+    /**
+     * Checks that some write can have produced an observed value. If the only candidate is an append, checks the value
+     * before that append in the same way.
+     */
     private Verdict follow(Sight first) {
         Sight sight = first;
         while (true) {
@@ -116,14 +136,17 @@ final class StaleValueChecker {
             String found = sight.value.substring(
                     0, sight.value.length() - append.argument().length());
             sight = new Sight(append, found, append.startNs(), Math.min(append.endNs(), sight.endNs));
-            if (found.isEmpty()) { // Or there was no such key.
+            if (found.isEmpty()) { // The append found either an empty value or a missing key.
                 Sight missing = new Sight(append, null, sight.startNs, sight.endNs);
                 return lastOf(sight).isEmpty() && lastOf(missing).isEmpty() ? bad(missing) : null;
             }
         }
     }
 
-    /** Writes that can have left what was seen: none, one, or two of several. */
+    /**
+     * Returns writes that can have produced an observed value. Stops after two, or at the first one that is not an
+     * append.
+     */
     private List<Operation> lastOf(Sight sight) {
         Operation between = between(sight);
         List<Operation> found = new ArrayList<>(2);
@@ -141,7 +164,10 @@ final class StaleValueChecker {
         return found;
     }
 
-    /** The last operation that showed another value before this one was asked for. */
+    /**
+     * Returns the most recently invoked operation that shows a different value and completed before the observation
+     * started, or null.
+     */
     private Operation between(Sight sight) {
         return shown[count(over, Operation::endNs, sight.startNs - 1)].lastBut(sight.value);
     }
@@ -155,7 +181,7 @@ final class StaleValueChecker {
         return Verdict.violated(key, reason + ": " + sight.by, told);
     }
 
-    /** How many have this time or an earlier one. */
+    /** Returns the number of operations in a sorted list whose time is at most {@code timeNs}. */
     private static int count(List<Operation> sorted, ToLongFunction<Operation> timeOf, long timeNs) {
         int low = 0;
         int high = sorted.size();
