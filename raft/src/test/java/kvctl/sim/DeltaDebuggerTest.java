@@ -11,6 +11,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
+/** Tests that {@link DeltaDebugger} reduces a failing set to a minimal subset that still fails. */
 class DeltaDebuggerTest {
     private static final List<Integer> FORTY =
             IntStream.rangeClosed(1, 40).boxed().toList();
@@ -26,7 +27,10 @@ class DeltaDebuggerTest {
         }
     }
 
-    /** Failures that need one of several sets, or are not there with too much: no single one of the rest can be left out. */
+    /**
+     * Uses failures that are triggered by either of two subsets, or suppressed by an extra element. Removing any single
+     * element from the result must make the failure disappear.
+     */
     @Test
     void nothingThatIsLeftCanBeLeftOutAlone() {
         SplittableRandom random = new SplittableRandom(7);

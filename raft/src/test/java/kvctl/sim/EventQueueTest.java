@@ -9,10 +9,14 @@ import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
+/** Tests the ordering and the virtual time limit of {@link EventQueue}. */
 class EventQueueTest {
     private record Event(long timeUs, int number) {}
 
-    /** Against a list that is sorted: many events at few times, more than the arrays begin with, taken out in between. */
+    /**
+     * Compares the queue with a sorted list. Many events share the same time, the heap grows beyond its initial
+     * capacity, and removals are interleaved with insertions.
+     */
     @Test
     void eventsComeByTimeAndThenInTheOrderInWhichTheyWereAdded() {
         SplittableRandom random = new SplittableRandom(1);

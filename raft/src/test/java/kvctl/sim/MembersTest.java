@@ -10,7 +10,9 @@ import kvctl.raft.RaftStatus;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Members that change while nodes are cut off, wiped and late. Under {@link InvariantChecker}, as always. */
+/**
+ * Tests membership changes while nodes are partitioned, wiped or lagging. {@link InvariantChecker} checks every event.
+ */
 class MembersTest {
     private static final int ET = 600;
     private static final int COMMAND = 8;
@@ -23,7 +25,10 @@ class MembersTest {
         public void failed(Failure why) {}
     };
 
-    /** Of so many nodes the first ones begin the group, and one of them leads it. */
+    /**
+     * Starts a cluster in which only the first {@code initialMembers} nodes are members of the group, and transfers
+     * leadership to node {@code leader}.
+     */
     private static SimCluster begun(long seed, int nodes, int first, int leader) {
         SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.Options.of(nodes))
                 .begunBy(first)
@@ -67,16 +72,16 @@ class MembersTest {
                 .isTrue();
     }
 
-    /** As a learner, with the replica that is on its disk now. */
+    /** Adds a node as a learner, using the replica id currently on its disk. */
     private static void add(SimCluster cluster, int nodeId) {
         int replica = cluster.node(nodeId).disk().replica();
         ask(cluster, cluster.leader(), now -> now.adding(nodeId, replica));
     }
 
     /**
-     * The three schedules that broke changes of one server at a time (raft-dev, July 2015): a leader begins a change
-     * that reaches only the new server, another leader makes another change that is committed, then the first comes
-     * back with its own idea of who is a majority.
+     * Runs the three schedules that broke single-server membership changes (raft-dev, July 2015). A leader starts a
+     * change that reaches only the new server, a second leader commits a different change, and then the first leader
+     * returns with a conflicting view of what a majority is.
      */
     @ParameterizedTest
     @CsvSource({
@@ -91,7 +96,7 @@ class MembersTest {
         add(cluster, 6);
         awaitMembers(cluster, "1,2,3,4+5,6");
         cluster.agree(COMMAND, 6, 5 * ET);
-        cluster.runFor(ET); // The leader has heard from all of them that they are members.
+        cluster.runFor(ET); // Waits until every node has confirmed its membership to the leader.
         cluster.network().partition(List.of(List.of(1, 5), List.of(2, 3, 4, 6)));
         ask(cluster, 1, now -> turned(now, lost));
         cluster.runFor(50);
@@ -112,7 +117,9 @@ class MembersTest {
         return nodeId > 0 ? members.promoting(nodeId) : members.removing(-nodeId);
     }
 
-    /** The second half has not left the leader when it stops. */
+    /**
+     * The leader crashes after appending the final configuration of a joint consensus change, but before sending it.
+     */
     @Seeds
     void M1_aChangeIsFinishedByWhoeverLeadsNext(long seed) {
         SimCluster cluster = begun(seed, 5, 5, 1);
@@ -148,7 +155,9 @@ class MembersTest {
         cluster.awaitEqual(5 * ET);
     }
 
-    /** Everybody else goes on within an election timeout, and the one that is gone does not disturb them. */
+    /**
+     * The remaining nodes have a new leader within one election timeout, and the removed node does not disrupt them.
+     */
     @Seeds
     void M5_aRemovedLeaderHandsOver(long seed) {
         SimCluster cluster = begun(seed, 4, 4, 1);
@@ -161,7 +170,7 @@ class MembersTest {
         awaitMembers(cluster, "2,3,4");
     }
 
-    /** Three of five are removed without hearing of it, and two of them come back empty. */
+    /** Three of five nodes are removed without learning of it, and two of them restart with empty disks. */
     @Seeds
     void M6_removedReplicasElectNobody(long seed) {
         SimCluster cluster = begun(seed, 5, 5, 1);
@@ -196,9 +205,9 @@ class MembersTest {
     }
 
     /**
-     * An entry has exactly a majority: the leader and one follower, which loses its disk. Started again under its old
-     * name it must not help to elect the third, which lacks the entry. Removed and added again, it is a member like
-     * any other.
+     * An entry is stored on a bare majority: the leader and one follower, whose disk is then wiped. When that follower
+     * restarts with its old node id, it must not help to elect the third node, which is missing the entry. After being
+     * removed and added again, it is a normal member.
      */
     @Seeds
     void D11_aWipedNodeIsNoVoterUntilItIsAddedAgain(long seed) {

@@ -10,11 +10,12 @@ import kvctl.raft.RaftConfig;
 import kvctl.raft.RaftStatus;
 
 /**
- * A cluster with the verbs of the MIT 6.5840 tests: servers are connected or not, a command is submitted once or until it is
- * agreed on. Times are theirs: heartbeats every 100 ms, about a second to elect.
+ * A simulated cluster with the operations of the MIT 6.5840 test harness: servers can be connected and disconnected,
+ * and a command can be submitted once or retried until it commits. The timing follows the course, with heartbeats every
+ * 100 ms and about a second for an election.
  *
- * <p>Their logs begin with the first command. Ours begin with a leader's no-op, and each new term adds one, so where they
- * count indexes this counts commands.
+ * <p>In the course, the log starts with the first command. In kvctl, the leader of each term first appends a no-op
+ * entry, so these tests count commands where the course counts log indexes.
  */
 final class MitCluster {
     final SimCluster cluster;
@@ -34,7 +35,7 @@ final class MitCluster {
         cluster.startAll();
     }
 
-    /** With a snapshot about every ten entries, as in their snapshot tests. */
+    /** Creates a cluster that takes a snapshot about every ten entries, as in the course's snapshot tests. */
     static MitCluster withSnapshots(long seed, int size) {
         return new MitCluster(seed, size, RaftConfig.Limits.DEFAULT.withSnapshots(10, 1_000, 2));
     }
@@ -44,7 +45,7 @@ final class MitCluster {
         return this;
     }
 
-    /** The {@code n}-th server behind {@code nodeId}, around the circle. */
+    /** Returns the id of the {@code n}-th server after {@code nodeId}, wrapping around. */
     int next(int nodeId, int n) {
         return (nodeId - 1 + n) % size + 1;
     }
@@ -98,7 +99,9 @@ final class MitCluster {
 
     // --- leaders ---
 
-    /** The leader of the highest term among connected running servers, 0 if there is none. */
+    /**
+     * Returns the id of the leader with the highest term among the connected, running servers, or 0 if there is none.
+     */
     int leader() {
         int leader = 0;
         long term = -1;
@@ -120,7 +123,10 @@ final class MitCluster {
         return cluster.node(nodeId).status(SimCluster.GROUP).currentTerm();
     }
 
-    /** Their checkOneLeader: a leader that a majority follows shows up within five seconds. */
+    /**
+     * Asserts that a majority follows one leader within five seconds, and returns that leader. Corresponds to
+     * {@code checkOneLeader} in the course.
+     */
     int checkOneLeader() {
         assertThat(cluster.until(this::followed, 5_000))
                 .as("one leader, %s", cluster)
@@ -146,17 +152,20 @@ final class MitCluster {
 
     // --- commands ---
 
-    /** Submits one command at a server, once. */
+    /** Submits one command to a server, without retrying. */
     SimCluster.Proposal submit(int nodeId) {
         return cluster.propose(nodeId, 8);
     }
 
-    /** Submits so many commands at a server, all at once. */
+    /** Submits {@code count} commands to a server at the same virtual time. */
     List<SimCluster.Proposal> submit(int nodeId, int count) {
         return Stream.generate(() -> submit(nodeId)).limit(count).toList();
     }
 
-    /** Their one(): has a command agreed on by {@code expected} servers within ten seconds, two per attempt. */
+    /**
+     * Commits a command and waits until {@code expected} servers have applied it, allowing ten seconds in total and two
+     * per attempt. Corresponds to {@code one} in the course.
+     */
     long one(int expected) {
         return one(8, expected);
     }
@@ -165,14 +174,14 @@ final class MitCluster {
         return cluster.agree(this::leader, bytes, expected, 10_000);
     }
 
-    /** {@link #one}, one after the other. */
+    /** Commits {@code count} commands sequentially with {@link #commitOne}. */
     void agree(int expected, int count) {
         for (int i = 0; i < count; i++) {
             one(expected);
         }
     }
 
-    /** Log and promise of the largest server, in bytes on disk. */
+    /** Returns the largest size in bytes of the log and hard state on any server's disk. */
     long logBytes() {
         return cluster.nodes().stream()
                 .mapToLong(node -> node.disk().raftBytes(SimCluster.GROUP))

@@ -8,9 +8,9 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 
 /**
- * Of the Raft scenarios of the MIT 6.5840 course those that bound messages, bytes and the size of logs, under their names.
- * Messages are counted both ways, where the course counts calls. The others are cases of {@code kvctl verify}, which the
- * tests of cli run on virtual time.
+ * Runs the MIT 6.5840 Raft scenarios that limit the number of messages, the bytes sent and the log size, under their
+ * original names. Requests and replies are counted separately, whereas the course counts RPCs. The remaining scenarios
+ * are test cases of {@code kvctl verify}, which the tests of the cli module run in virtual time.
  */
 class MitRaftScenariosTest {
 

@@ -12,9 +12,9 @@ import kvctl.raft.RaftStatus;
 import org.junit.jupiter.api.Test;
 
 /**
- * Rows of the fault matrix on one group, with their bounds in election timeouts. What must hold
- * throughout, such as that nothing acknowledged is lost and no read is stale, {@link InvariantChecker} looks at after every event.
- * More rows are in {@link ConnectivityTest}.
+ * Tests rows of the fault matrix on a single Raft group, with recovery time limits expressed in election timeouts.
+ * {@link InvariantChecker} checks the safety properties after every event, for example that no acknowledged write is
+ * lost and no read is stale. {@link ConnectivityTest} covers more rows.
  */
 class RaftFaultsTest {
     private static final int ET = 600;
@@ -35,7 +35,7 @@ class RaftFaultsTest {
                 .orElse(0);
     }
 
-    /** The leader and so many others behind it, around the circle. */
+    /** Returns the leader followed by the next {@code others} node ids, wrapping around. */
     private static List<Integer> leaderAnd(SimCluster cluster, int others) {
         List<Integer> nodes = new ArrayList<>(List.of(cluster.leader()));
         while (nodes.size() <= others) {
@@ -54,7 +54,7 @@ class RaftFaultsTest {
         return (cluster.simulation().nowUs() - startUs) / 1_000;
     }
 
-    // --- processes and power ---
+    // --- crashes and power cuts ---
 
     @Seeds
     void D2_killedServersAreDoneWithoutOrBackWithinTwoElectionTimeouts(long seed) {
@@ -74,7 +74,9 @@ class RaftFaultsTest {
         cluster.awaitEqual(2 * ET);
     }
 
-    /** Of what was not synced yet, the disk keeps any prefix; the write on its way may be torn. */
+    /**
+     * On a power cut, the disk keeps an arbitrary prefix of the unsynced writes, and the in-flight write may be torn.
+     */
     @Seeds
     void D2_powerCutsAtAnyInstantLoseNothingThatWasAcknowledged(long seed) {
         SimCluster cluster = five(seed);
@@ -96,7 +98,9 @@ class RaftFaultsTest {
         cluster.awaitEqual(5_000);
     }
 
-    /** Nobody else has a copy: what the lone member answers must be on its disk. */
+    /**
+     * A single-member group has no other copy of its data, so every write must be on disk before it is acknowledged.
+     */
     @Seeds
     void R7_aLoneMemberAnswersOnlyWhatAPowerCutLeaves(long seed) {
         SimCluster cluster = SimCluster.started(seed, 1);
@@ -119,9 +123,12 @@ class RaftFaultsTest {
         assertThat(cluster.node(1).disk().state(SimCluster.GROUP).commands()).isGreaterThan(done);
     }
 
-    // --- slow disks, standstill, clocks ---
+    // --- slow disks, pauses and clocks ---
 
-    /** Fifty times the usual: a follower's holds nobody up, a leader's only itself; nobody is deposed for it. */
+    /**
+     * With 50 times the normal disk latency, a slow follower does not delay commits, and a slow leader delays them only
+     * by its own writes. Neither causes an election.
+     */
     @Seeds
     void A11_aSlowDiskHoldsUpNobodyElse(long seed) {
         SimCluster cluster = five(seed);
@@ -151,7 +158,10 @@ class RaftFaultsTest {
         }
     }
 
-    /** SIGSTOP of the leader, a follower or all, for half, two and twenty election timeouts. */
+    /**
+     * Pauses the leader, a follower or all nodes, as SIGSTOP would, for half an election timeout and for 2 and 20
+     * election timeouts.
+     */
     @Seeds
     void A8_C3_C9_whoStoodStillServesNothingOldAndEverythingGoesOn(long seed) {
         for (int who = 0; who < 3; who++) {
@@ -161,7 +171,8 @@ class RaftFaultsTest {
                 int leader = cluster.leader();
                 List<Integer> stopped = who == 2 ? cluster.nodeIds() : List.of(who == 0 ? leader : leader % 5 + 1);
                 cluster.read(leader, () -> {});
-                cluster.simulation().runFor(300); // Some reads are asked for, and some rounds answered, before it.
+                // Lets the read start, and some heartbeat replies arrive, before the pause.
+                cluster.simulation().runFor(300);
                 stopped.forEach(cluster::pause);
                 cluster.read(leader, () -> {});
                 cluster.propose(leader, COMMAND);
@@ -179,7 +190,7 @@ class RaftFaultsTest {
         }
     }
 
-    /** Every clock has another rate, from half to twice as fast, and shows another time. */
+    /** Every node's clock has a different offset and a different rate, from half to twice the normal speed. */
     @Seeds
     void C8_clocksOfAnyRateAndTimeBreakNothing(long seed) {
         SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.Options.of(5));
@@ -201,7 +212,10 @@ class RaftFaultsTest {
         cluster.awaitEqual(2 * ET);
     }
 
-    /** An hour ahead: a leader gives up and somebody is elected, a follower asks and is refused. */
+    /**
+     * A node's clock jumps ahead by an hour. A leader then steps down and a new election follows, whereas a follower
+     * requests votes and is rejected.
+     */
     @Seeds
     void C8_aClockThatJumpsAheadCostsElectionsAndNothingElse(long seed) {
         SimCluster cluster = five(seed);
@@ -217,7 +231,10 @@ class RaftFaultsTest {
         cluster.awaitEqual(2 * ET);
     }
 
-    /** A machine that was suspended: it stood still, and so did its clock, which says that nothing has happened. */
+    /**
+     * Simulates a suspended machine: both the process and its clock stop, so the node cannot tell that any time has
+     * passed.
+     */
     @Seeds
     void A8_aSuspendedMachineWhoseClockStoodStillServesNothingOld(long seed) {
         int forMs = 30_000;
@@ -242,9 +259,12 @@ class RaftFaultsTest {
         }
     }
 
-    // --- links ---
+    // --- network faults ---
 
-    /** The side without a majority serves nothing; the other one goes on in time, and so do all when it is over. */
+    /**
+     * During a partition, the minority serves no reads or writes and the majority resumes within the time limit. All
+     * nodes catch up after the partition heals.
+     */
     @Seeds
     void R10_C2_aMinorityServesNothingAndTheMajorityGoesOn(long seed) {
         for (int behindLeader : new int[] {0, 1, 2}) {
@@ -281,7 +301,7 @@ class RaftFaultsTest {
                 .orElse(0);
     }
 
-    /** Nobody hears it, and it hears everybody: it follows, and its answers are missed by nobody. */
+    /** A follower that can receive but not send keeps following the leader, and the group does not need its replies. */
     @Seeds
     void R10_aMuteFollowerDisturbsNobody(long seed) {
         SimCluster cluster = five(seed);
@@ -297,7 +317,10 @@ class RaftFaultsTest {
         cluster.agree(COMMAND, 5, 2 * ET);
     }
 
-    /** S1-S2-S3-S4-S5-S1: each reaches a majority, no two the same one. */
+    /**
+     * The nodes form a ring, S1-S2-S3-S4-S5-S1, in which every node reaches a majority but no two nodes reach the same
+     * one.
+     */
     @Seeds
     void R12_aRingOfMajoritiesHasOneLeaderAndTermsStayCalm(long seed) {
         SimCluster cluster = five(seed);
@@ -313,7 +336,10 @@ class RaftFaultsTest {
         cluster.agree(COMMAND, 5, 2 * ET);
     }
 
-    /** Up and down every fifth to two election timeouts for half a minute, with a client who never rests. */
+    /**
+     * One link is repeatedly cut for between a fifth of an election timeout and two election timeouts, for half a
+     * minute, while a client writes continuously.
+     */
     @Seeds
     void R10_aFlappingLinkLeavesAtLeastHalfOfTheThroughput(long seed) {
         long sound = doneInHalfAMinute(five(seed), false);
@@ -341,7 +367,10 @@ class RaftFaultsTest {
         return cluster.checks().answers().proposals() - before;
     }
 
-    /** Three of ten messages are lost, half come twice, any order, some two seconds late, old ones again. */
+    /**
+     * The network drops 30% of the messages, duplicates half of them, delivers them in any order, delays some by up to
+     * two seconds, and replays old ones.
+     */
     @Seeds
     void A5_R4_lossDuplicatesReorderingAndReplayOnlyCostTime(long seed) {
         SimCluster cluster = five(seed);
@@ -365,7 +394,10 @@ class RaftFaultsTest {
 
     // --- load ---
 
-    /** A follower that reads nothing for a minute costs its leader no more than the log's limit, and others nothing. */
+    /**
+     * A follower that reads no messages for a minute does not make the leader's log exceed its size limit, and does not
+     * slow down the other nodes.
+     */
     @Seeds
     void A1_A2_aPeerThatReadsNothingHoldsUpNobodyAndIsBounded(long seed) {
         int limit = 20_000;
@@ -399,8 +431,9 @@ class RaftFaultsTest {
     }
 
     /**
-     * Twice, then ten times as many proposals as the limit on uncommitted bytes lets through: the excess is refused at once
-     * and definitely, nobody is deposed, and when it is over everything is taken again.
+     * Offers two and then ten times as many proposals as the limit on uncommitted bytes allows. The excess must be
+     * rejected immediately with a definite failure, the leader must not change, and all proposals must be accepted
+     * again after the overload.
      */
     @Seeds
     void A1_A4_overloadIsRefusedDefinitelyAndLeavesNothingBehind(long seed) {
@@ -439,7 +472,10 @@ class RaftFaultsTest {
         }
     }
 
-    /** So many commands of 300 bytes each 2 ms, for half a second, and what became of them. */
+    /**
+     * Proposes {@code perStep} commands of 300 bytes every 2 ms for half a second, and returns how many succeeded and
+     * how many were rejected.
+     */
     private static Offered offered(SimCluster cluster, int perStep) {
         List<SimCluster.Proposal> all = new ArrayList<>();
         for (int ms = 0; ms < 500; ms += 2) {
@@ -457,7 +493,10 @@ class RaftFaultsTest {
         return new Offered(all.size(), done, all.size() - done);
     }
 
-    /** Two hundred groups on the same three nodes, as all of them start, and as one node comes back. */
+    /**
+     * Runs 200 groups on the same three nodes, and checks their elections at startup and after one node crashes and
+     * restarts.
+     */
     @Test
     void A7_manyGroupsElectInTimeAndNotAllOnOneNode() {
         int groups = 200;
@@ -486,7 +525,7 @@ class RaftFaultsTest {
         }
     }
 
-    /** Groups that a node leads; 0: that any node leads. */
+    /** Returns the number of groups led by the given node, or by any node if {@code nodeId} is 0. */
     private static int ledGroups(SimCluster cluster, int nodeId) {
         int led = 0;
         for (int group = 1; group <= cluster.options().groups(); group++) {

@@ -12,8 +12,9 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
 
 /**
- * The scenarios of src/test/resources/scenarios: see {@link Script} for their language. -Dkvctl.rewrite=true writes what
- * happens now into the files, to be read before it is committed.
+ * Runs the golden-file scenarios in src/test/resources/scenarios, whose syntax is described in {@link ScenarioScript}.
+ * With -Dkvctl.rewrite=true, the files are overwritten with the current output, which should be reviewed before it is
+ * committed.
  */
 class ScenarioTest {
     private static final Path FOLDER = Path.of("src/test/resources/scenarios");
@@ -39,7 +40,10 @@ class ScenarioTest {
         }
     }
 
-    /** Comments and blank lines stay; what stands between dashes and the next blank line is played anew. */
+    /**
+     * Runs a scenario and returns its text with regenerated traces. Commands, comments and blank lines are preserved.
+     * The text between a line of dashes and the next blank line is replaced with the actual trace.
+     */
     private static String play(List<String> lines) {
         Script script = new Script();
         StringBuilder played = new StringBuilder();

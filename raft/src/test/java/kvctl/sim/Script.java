@@ -10,20 +10,21 @@ import kvctl.raft.HardState;
 import kvctl.raft.RaftConfig;
 
 /**
- * A scenario as a text that a person can read: commands, one per line, and after each block of them a line of dashes and
- * the trace of what they caused. Links take 1 ms, disks 0.2 ms, and nobody rolls dice: who times out first is written down.
+ * Interprets a human-readable Raft scenario. A scenario has one command per line, and each block of commands is
+ * followed by a line of dashes and the resulting trace. Messages take 1 ms and disk writes 0.2 ms. Nothing is random:
+ * the scenario specifies which server times out first.
  *
  * <pre>
- *   nodes N [one-entry]      a group of N servers; one-entry: one entry per message
+ *   nodes N [one-entry]      create a group of N servers; one-entry limits messages to one entry
  *   log Sx TERM: T T T ...   Sx starts in TERM with a log whose entries have these terms
- *   start                    all servers
- *   first Sx                 from the next reset of timers on, Sx times out first
- *   elect Sx                 the same; until it leads
- *   propose Sx [N]           N commands
+ *   start                    start all servers
+ *   first Sx                 make Sx time out first, starting with the next timer reset
+ *   elect Sx                 like first, then run until Sx is leader
+ *   propose Sx [N]           propose N commands on Sx
  *   crash Sx | start Sx | isolate Sx | cut Sx Sy | heal | lose Sx Sy   (the next message from Sx to Sy)
- *   run MS                   lets time pass
+ *   run MS                   advance virtual time
  *   until Sx last N | until Sx commit N | until equal
- *   show                     the logs as in the paper's figures: terms, * = committed
+ *   show                     print the logs as in the Raft paper's figures: terms, * = committed
  * </pre>
  */
 final class Script {
@@ -33,7 +34,7 @@ final class Script {
     private int favourite;
     private final StringBuilder shown = new StringBuilder();
 
-    /** Runs a block of commands and returns the trace they caused. */
+    /** Runs a block of commands and returns the resulting trace. */
     String run(List<String> commands) {
         for (String command : commands) {
             execute(command.trim().split("\\s+"));
@@ -87,7 +88,10 @@ final class Script {
         cluster.recordTrace();
     }
 
-    /** The favourite times out first, the others late and one after the other. */
+    /**
+     * Returns a deterministic source of election timeouts, with which the preferred node times out first and the others
+     * time out much later, one after another.
+     */
     private RandomGenerator chosenTimeouts(SimNode node) {
         return new RandomGenerator() {
             @Override

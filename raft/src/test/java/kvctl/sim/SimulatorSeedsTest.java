@@ -14,14 +14,17 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Many seeds of a five-node group under every fault the simulator knows. {@link SeedRange#asked} says how to run others; one
- * alone prints its trace.
+ * Runs many seeds of a five-node Raft group with every fault type that the simulator supports.
+ * {@link SeedRange#fromProperties} describes how to select other seeds. Running a single seed prints its trace.
  */
 class SimulatorSeedsTest {
     private static final int NODES = 5;
     private static final int THREADS = 2;
 
-    /** Those of long rounds find every planted bug of {@code mutants.txt}; not all are {@linkplain #isWorthItsTime run}. */
+    /**
+     * The default number of seeds. The larger number, used when {@code kvctl.rounds} is set, finds every bug seeded by
+     * {@code mutants.txt}. Some seeds are {@linkplain #shouldRunSeed skipped}.
+     */
     private static final int SEEDS = System.getProperty("kvctl.rounds") == null ? 150 : 500;
 
     @Tag("slow")
@@ -37,7 +40,10 @@ class SimulatorSeedsTest {
         keepEveryProperty("simulator", asked, seed -> SeedRun.run(seed, NODES));
     }
 
-    /** Also while members come and go, and disks are wiped; {@code -Dkvctl.members=SEED} prints one of them. */
+    /**
+     * Checks every property while the membership changes and disks are wiped. {@code -Dkvctl.members=SEED} runs a
+     * single seed and prints its trace.
+     */
     @Tag("slow")
     @Test
     void manySeedsWithChangesOfMembersKeepEveryProperty() throws Exception {
@@ -62,7 +68,10 @@ class SimulatorSeedsTest {
                 .isEqualTo(SeedRun.runChanging(7, NODES).traceHash());
     }
 
-    /** A flood of writes takes as long as five other seeds and brings no more elections or faults: one in four is enough. */
+    /**
+     * Skips three out of four of the seeds with the highest write rate. Each takes as long as five other seeds without
+     * exercising more elections or faults.
+     */
     private static boolean isWorthItsTime(long seed) {
         return seed % 4 == 0
                 || Swarm.draw(NODES, new Simulation(seed).random("swarm")).proposeMs() > 2;
@@ -103,7 +112,7 @@ class SimulatorSeedsTest {
         }
     }
 
-    /** Threads share nothing: each seed has a simulation of its own. */
+    /** Runs seeds on a thread pool. The threads share no state, because each seed has its own simulation. */
     private static List<Outcome> inParallel(LongStream seeds, LongFunction<Outcome> run) throws Exception {
         ExecutorService threads = Executors.newFixedThreadPool(THREADS);
         try {

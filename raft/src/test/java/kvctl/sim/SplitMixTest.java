@@ -9,8 +9,11 @@ import java.util.function.Function;
 import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Test;
 
+/** Tests that {@link SplitMix} generates the same numbers as the JDK's {@link SplittableRandom}. */
 final class SplitMixTest {
-    /** The seeds that tests and pages name were found with the JDK's generator. */
+    /**
+     * The sequences must match because the seeds cited in tests and documentation were found with the JDK's generator.
+     */
     @Test
     void itDrawsWhatSplittableRandomDraws() {
         Random cases = new Random(1);
