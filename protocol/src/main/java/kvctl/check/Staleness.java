@@ -7,10 +7,13 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Decides whether stale reads kept what they promise (HAZARDS C10): every value that was read was there at some time; nobody
- * goes back behind what he has read or written himself; and, if there is a bound of age, a read has every write that was
- * acknowledged longer before. Writes are linearizable among themselves as ever. Versions tell which of two answers is
- * the older one, so it takes O(n log n). Stateless, as {@link Linearizability}.
+ * Checks the guarantees of stale reads (HAZARDS C10): every value read was held by the key at some time; no client
+ * reads an older version than it has already read or written (monotonic reads and read-your-writes); and, with bounded
+ * staleness, a read reflects every write that was acknowledged more than the bound before it. The writes must still be
+ * linearizable among themselves.
+ *
+ * <p>Versions determine which of two responses is older, so checking the reads takes O(n log n) time. Stateless, like
+ * {@link Linearizability}.
  */
 public final class Staleness {
     private static final Comparator<Operation> BY_START = Comparator.comparingLong(Operation::startNs);
@@ -19,12 +22,15 @@ public final class Staleness {
     private final String key;
     private final long maxAgeNs;
 
-    /** Writes that took effect, by version. */
+    /** The writes that took effect, keyed by version. */
     private final TreeMap<Long, Operation> writes = new TreeMap<>();
 
     private final TreeMap<Long, Operation> deletes = new TreeMap<>();
 
-    /** Some delete may have happened at any time, so that a missing key proves nothing. */
+    /**
+     * Whether a delete with an unknown outcome exists. It may have taken effect at any time, so a read of a missing key
+     * proves nothing.
+     */
     private boolean mayVanish;
 
     private Staleness(String key, long maxAgeNs) {
@@ -33,10 +39,10 @@ public final class Staleness {
     }
 
     /**
-     * The verdict on all reads of the history as stale ones, and on its writes.
+     * Checks all reads of a history as stale reads, and checks its writes for linearizability.
      *
-     * @param maxAgeMs bound of age that was asked for; 0: none
-     * @param budget for the writes, see {@link Linearizability#check(History, Budget, MinimumLoad)}
+     * @param maxAgeMs the staleness bound that the reads requested, or 0 for no bound
+     * @param budget the budget for checking the writes; see {@link Linearizability#check(History, Budget, MinimumLoad)}
      */
     public static Verdict check(History history, long maxAgeMs, Budget budget, MinimumLoad load) {
         Verdict found = Verdict.OK;
@@ -99,13 +105,17 @@ public final class Staleness {
         return times(operations);
     }
 
-    /** Goes through the calls in their order, beside the writes in the order in which they were acknowledged. */
+    /**
+     * Checks the staleness bound and the session guarantees by scanning the operations in invocation order, alongside
+     * the writes in acknowledgement order.
+     */
     private Verdict times(List<Operation> operations) {
         List<Operation> calls =
                 operations.stream().filter(Operation::done).sorted(BY_START).toList();
         List<Operation> acknowledged = writes.values().stream().sorted(BY_END).toList();
-        Map<Integer, Operation> newestOf = new HashMap<>(); // By process: what it must not go behind.
-        Operation due = null; // Of the writes that a read must have by its age, the last.
+        // For each process, the operation with the newest version that it has read or written.
+        Map<Integer, Operation> newestOf = new HashMap<>();
+        Operation due = null; // The newest write that the staleness bound requires a read to reflect.
         int next = 0;
         for (Operation op : calls) {
             while (next < acknowledged.size() && isDue(acknowledged.get(next), op)) {
@@ -132,7 +142,10 @@ public final class Staleness {
         return Verdict.OK;
     }
 
-    /** What was acknowledged before the read was called, by more than the age: the ends that the client saw. */
+    /**
+     * Returns whether a write was acknowledged more than the staleness bound before a read was invoked, using the times
+     * that the clients observed.
+     */
     private boolean isDue(Operation write, Operation read) {
         return maxAgeNs > 0 && write.endNs() < read.startNs() - maxAgeNs;
     }
@@ -142,8 +155,9 @@ public final class Staleness {
     }
 
     /**
-     * What tells the version that the read saw, if that can be the given one or a newer one; else null. A missing key is as
-     * old as the first delete from there on; before all versions there was none either.
+     * Returns the operation that identifies the version a read observed, or null if that version must be older than
+     * that of {@code minimum}. A read of a missing key is attributed to the first delete at or after the minimum
+     * version. If there is no minimum, it may also have observed the initial state.
      */
     private Operation standsOn(Operation read, Operation least) {
         long version = least == null ? 0 : least.version();

@@ -9,9 +9,9 @@ import java.util.regex.Pattern;
 import kvctl.text.Confusables;
 
 /**
- * Histories with an event a line, as Jepsen's {@code history.txt} and its log have them: process, type, operation and value
- * with tabs between them, and behind them an error. A first line with the names of the columns may say otherwise. What
- * has no tab may have commas, semicolons or blanks. Values are written as in EDN, or just as they are.
+ * Reads histories with one event per line, as in Jepsen's {@code history.txt} and its log. By default the columns are
+ * process, type, operation, value and an optional error, separated by tabs. A header line can name other columns.
+ * Tables without tabs may use commas, semicolons or spaces. Values are written in EDN or as plain text.
  */
 final class TableHistory {
     private static final int LINE_CHARS_MAX = 10_000_000;
@@ -21,16 +21,19 @@ final class TableHistory {
     private static final List<String> WITH_KEY = List.of("process", "type", "f", "key", "value");
     static final String NAME_THEM = " name them in the first line, 'process type f key value' or the like";
 
-    /** Columns that may have blanks in them. */
+    /** The columns that may contain spaces when they are the last column of a space-separated table. */
     private static final Set<String> OPEN = Set.of("value", "error");
 
-    /** What a verdict stands on. */
+    /** The columns that can affect the verdict. */
     private static final Set<String> COUNTED =
             Set.of("process", "type", "f", "key", "value", "time", "version", "expected-version");
 
     private static final String LOGGER = "jepsen.util";
 
-    /** Also with the blanks and dashes that other programs make of it: or the line would be passed over. */
+    /**
+     * Matches the prefix of an event in a Jepsen log. Also accepts the typographic spaces and dashes that other
+     * programs substitute, because the line would otherwise be ignored.
+     */
     private static final Pattern LOGGED =
             Pattern.compile("\\bjepsen\\.util(?:[\\s\\h]*[-:\u2013\u2014][\\s\\h]*|[\\s\\h]+(?=[0-9:]))");
 
@@ -41,7 +44,7 @@ final class TableHistory {
     private TableHistory() {}
 
     record Row(String text, int line, int column, int source) {
-        /** Nothing but what a keyboard has. */
+        /** Returns whether the row contains only printable ASCII characters and tabs. */
         boolean isPlain() {
             for (int i = 0; i < text.length(); i++) {
                 char c = text.charAt(i);
@@ -73,11 +76,15 @@ final class TableHistory {
         return EventHistory.of(logged.isEmpty() ? table.events(rows, false) : table.events(logged, true));
     }
 
-    /** @param isLog it has values as EDN has them, and errors behind them */
+    /**
+     * Converts table rows to events.
+     *
+     * @param isLog whether the rows come from a Jepsen log, where values are in EDN and may be followed by an error
+     */
     private List<Event> events(List<Row> rows, boolean isLog) throws IOException {
         int first = 0;
         while (first < rows.size() && !begins(rows.get(first))) {
-            first++; // A title.
+            first++; // Skip title lines before the table.
         }
         if (columns == null && !rows.isEmpty()) {
             throw new HistoryFormatException(
@@ -94,7 +101,7 @@ final class TableHistory {
         for (Row row : left) {
             Event event = event(row);
             if (named && !EventHistory.TYPES.contains(event.word("type")) && areNamed(names(row))) {
-                columns = names(row); // Here begins the next file.
+                columns = names(row); // Another header line marks the start of a concatenated file.
             } else {
                 events.add(event);
             }
@@ -102,10 +109,14 @@ final class TableHistory {
         return events;
     }
 
-    /** Looks how the first line is made that has enough cells. */
+    /**
+     * Detects the separator and the columns from a row. Returns false if the row has too few cells to be the first row
+     * of the table.
+     */
     private boolean begins(Row row) throws HistoryFormatException {
         separator = ' ';
-        boolean isSpaced = hasType(TableTokenizer.of(row.text, separator)); // Then a value may have commas.
+        // In a space-separated row, a value may contain commas.
+        boolean isSpaced = hasType(TableTokenizer.of(row.text, separator));
         for (char candidate : new char[] {';', ',', '\t'}) {
             List<String> cells = TableTokenizer.of(row.text, candidate);
             separator = cells.size() >= CELLS_MIN && (!isSpaced || hasType(cells)) ? candidate : separator;
@@ -163,7 +174,10 @@ final class TableHistory {
         return event;
     }
 
-    /** Outside of quotes a program may have put such a character there, and the verdict would stand on it. */
+    /**
+     * Rejects invisible and look-alike characters outside quotes. An editor may have inserted them, and they would
+     * affect the verdict.
+     */
     private void refuseOdd(Row row, List<String> cells) throws HistoryFormatException {
         int from = 0;
         for (int i = 0; i < Math.min(cells.size(), columns.size()); i++) {

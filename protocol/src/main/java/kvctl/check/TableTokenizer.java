@@ -6,11 +6,14 @@ import java.util.ArrayList;
 import java.util.List;
 import kvctl.text.Confusables;
 
-/** The cells of a line of a table: where they end, and what stands in them. Stateless. */
+/** Splits a row of a history table into cells and parses their values. Stateless. */
 final class TableTokenizer {
     private TableTokenizer() {}
 
-    /** Cuts a line at separators that are in no string, list or map; a tab is in none. */
+    /**
+     * Splits a row into cells. A tab separator always splits; other separators are ignored inside strings, lists and
+     * maps.
+     */
     static List<String> of(String row, char separator) {
         return separator == '\t' ? betweenTabs(row) : outsideOfForms(row, separator);
     }
@@ -51,13 +54,16 @@ final class TableTokenizer {
             }
             cell.append(c);
         }
-        if (separator != ' ' || !cell.isEmpty()) { // Blanks at the end separate nothing.
+        if (separator != ' ' || !cell.isEmpty()) { // Trailing spaces do not start another cell.
             cells.add(cell.toString().strip());
         }
         return cells;
     }
 
-    /** At most so many cells: what is behind the last separator belongs to the last one, as it stands. */
+    /**
+     * Limits a row to {@code count} cells. The last cell receives the rest of the row verbatim, including any
+     * separators.
+     */
     static List<String> atMost(int count, String row, List<String> cells) {
         if (cells.size() <= count) {
             return cells;
@@ -71,13 +77,16 @@ final class TableTokenizer {
         return fewer;
     }
 
-    /** Without the quotes that spreadsheets put around a cell. */
+    /** Removes the quotes that spreadsheets put around a cell, and unescapes doubled quotes. */
     static String unquoted(String cell) {
         boolean quoted = cell.length() > 1 && cell.startsWith("\"") && cell.endsWith("\"");
         return quoted ? cell.substring(1, cell.length() - 1).replace("\"\"", "\"") : cell;
     }
 
-    /** Quotes around all cells of a line say nothing about the value. */
+    /**
+     * Unquotes the cells if every cell of the row is quoted, because the quotes then say nothing about the type of a
+     * value.
+     */
     static List<String> unquotedIfAll(List<String> cells) {
         for (String cell : cells) {
             if (!cell.startsWith("\"")) {
@@ -87,17 +96,22 @@ final class TableTokenizer {
         return cells.stream().map(TableTokenizer::unquoted).toList();
     }
 
-    /** A list, a set or a map. */
+    /** Returns whether a cell starts like an EDN list, vector, set or map. */
     static boolean isForm(String cell) {
         return !cell.isEmpty() && "[({#".indexOf(cell.charAt(0)) >= 0;
     }
 
-    /** Words that stand for no value. */
+    /**
+     * Returns whether a cell denotes the absence of a value: it is empty, {@code nil}, {@code null} or {@code none}.
+     */
     static boolean isNothing(String cell) {
         return cell.isEmpty() || cell.equals("nil") || cell.equalsIgnoreCase("null") || cell.equalsIgnoreCase("none");
     }
 
-    /** The cell's meaning, as {@link Edn} has it; text if it is no form. */
+    /**
+     * Parses a cell into a value as {@link EdnParser} represents it. A cell that is not a single EDN form is returned
+     * as text.
+     */
     static Object value(String cell) throws IOException {
         if (isNothing(cell)) {
             return null;
@@ -115,13 +129,14 @@ final class TableTokenizer {
         try {
             SourceReader text = new SourceReader(new StringReader(form));
             Object value = new Edn(text).form();
-            return text.peek() == SourceReader.END ? value : plain; // A comma or a semicolon belongs to the text.
+            // Trailing input, such as a comma or semicolon, means that the whole cell is text.
+            return text.peek() == SourceReader.END ? value : plain;
         } catch (HistoryFormatException e) {
-            return plain; // It is no form, so it is text.
+            return plain; // The cell is not valid EDN, so treat it as text.
         }
     }
 
-    /** Most are, and need no parser. */
+    /** Returns whether a cell is a simple token. Most cells are, and they do not need the EDN parser. */
     private static boolean isWord(String cell) {
         for (int i = 0; i < cell.length(); i++) {
             char c = cell.charAt(i);
@@ -133,7 +148,10 @@ final class TableTokenizer {
         return true;
     }
 
-    /** Where a character stands that a program may have put there; -1: nowhere. What is in quotes or in a word counts. */
+    /**
+     * Returns the index of the first invisible or look-alike character in a cell, or -1 if there is none. Characters
+     * inside quotes or within a word are treated as part of the value and are not reported.
+     */
     static int oddOutsideOfQuotes(String cell) {
         for (int i = 0; i < cell.length(); i++) {
             boolean opens = cell.charAt(i) == '"' && (i == 0 || !Character.isLetterOrDigit(cell.charAt(i - 1)));
@@ -147,7 +165,9 @@ final class TableTokenizer {
         return -1;
     }
 
-    /** As in O’Brien: there it is a letter's neighbour, and seen. */
+    /**
+     * Returns whether a typographic character is visible and lies between two letters, like the apostrophe in O’Brien.
+     */
     private static boolean isInWord(String cell, int at) {
         return at > 0
                 && at + 1 < cell.length()
@@ -156,7 +176,10 @@ final class TableTokenizer {
                 && !Confusables.typed(cell.charAt(at)).isBlank();
     }
 
-    /** Where the quote is closed that is opened there; -1: nowhere, so it is text. */
+    /**
+     * Returns the index of the quote that closes the one at {@code open}, or -1 if there is none and the quote is
+     * ordinary text.
+     */
     private static int closing(String cell, int open) {
         for (int i = open + 1; i < cell.length(); i++) {
             boolean isDoubled = cell.startsWith("\"\"", i);

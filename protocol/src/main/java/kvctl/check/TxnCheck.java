@@ -6,18 +6,20 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * Decides whether a history of transactions can be explained: each one takes effect as a whole and at most once, at one moment
- * between its call and its answer, and a key may end once its time has come, not before and not twice. Tags are independent, so each
- * is searched on its own. Stateless and deterministic, as {@link Linearizability} is.
+ * Checks a history of transactions for linearizability. Each transaction must take effect atomically and at most once,
+ * at some point between its invocation and its response. A key may expire once its TTL has elapsed, but not earlier and
+ * not twice. Hash tags are independent, so each is searched separately. Stateless and deterministic, like
+ * {@link Linearizability}.
  */
 public final class TxnCheck {
     private TxnCheck() {}
 
     /**
-     * The result of a check.
+     * The result of checking a transaction history.
      *
-     * @param verdict its key is a tag, it counts tags as keys, and its lists are empty
-     * @param seen of a violation: the impossible answer, the operations around it and the last writes of its keys, by start
+     * @param verdict the verdict, in which hash tags take the place of keys and the operation lists are empty
+     * @param seen the counterexample for a violation, sorted by invocation time: the impossible response, the
+     *     operations around it and the last writes to its keys
      */
     public record Finding(Verdict verdict, List<TxnOperation> seen) {
         @Override
@@ -26,7 +28,11 @@ public final class TxnCheck {
         }
     }
 
-    /** The verdict: violated if a tag is, else unknown if a search was given up or there was too little load, else ok. */
+    /**
+     * Checks a transaction history. The verdict is {@code VIOLATED} if any hash tag has a violation, otherwise
+     * {@code UNKNOWN} if a search exhausted its budget or the history does not meet the minimum load, and otherwise
+     * {@code OK}.
+     */
     public static Finding check(TxnHistory history, Budget budget, MinimumLoad load) {
         Map<String, List<TxnOperation>> tags = history.operations().stream()
                 .collect(Collectors.groupingBy(TxnOperation::tag, TreeMap::new, Collectors.toList()));

@@ -6,23 +6,27 @@ import java.io.InputStream;
 import java.util.List;
 
 /**
- * The gets and transactions that clients made, by one monotonic clock, on keys that did not exist before. The keys of one transaction
- * share a <code>{tag}</code>.
+ * A history of gets and transactions, timed by a single monotonic clock, on keys that did not exist initially. All keys
+ * of a transaction share one hash tag (<code>{tag}</code>).
  */
 public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
     /**
-     * How far the clocks of the nodes may run ahead of the history's clock, which is all the excuse that a key has to end early.
+     * Bounds on clock drift: how far the clocks of the nodes may run ahead of the history's clock. This is the only
+     * permitted reason for a key to expire early.
      *
-     * @param fastPercent no clock runs more than so many percent faster
-     * @param slackMs for rounding and the like, once for each key
+     * @param fastPercent the maximum percentage by which a node's clock runs fast
+     * @param slackMs a tolerance for rounding and similar errors, applied once per key
      */
     public record Clocks(long fastPercent, long slackMs, List<Jump> jumps) {
         private static final long NS_PER_MS = 1_000_000;
 
-        /** A century: sums of such times do not overflow. */
+        /** The cap on durations, about a century, which keeps sums of nanosecond times from overflowing. */
         private static final long LONGEST_MS = 3_000_000_000_000L;
 
-        /** The earliest time at which a key may end that was given so many ms by a write that began then. */
+        /**
+         * Returns the earliest time at which a key may expire if a write invoked at {@code startNs} gave it a TTL of
+         * {@code ttlMs}.
+         */
         public long earliestEndNs(long startNs, long ttlMs) {
             long lastNs = startNs + ns(ttlMs);
             long leftMs = ttlMs - slackMs;
@@ -34,7 +38,10 @@ public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
             return startNs + shortestNs(Math.max(0, leftMs));
         }
 
-        /** The least time in which a node can count so many ms. */
+        /**
+         * Returns the shortest real time, in nanoseconds, in which the clock of a node can advance by {@code ms}
+         * milliseconds.
+         */
         long shortestNs(long ms) {
             return ns(ms) / (100 + fastPercent) * 100;
         }
@@ -44,20 +51,29 @@ public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
         }
     }
 
-    /** A clock gained up to so many ms between two times, beyond its rate. */
+    /**
+     * A forward clock jump: between {@code fromNs} and {@code toNs}, a node's clock gained up to {@code gainMs} in
+     * addition to its normal drift.
+     */
     public record Jump(long fromNs, long toNs, long gainMs) {}
 
-    /** The operations as gets and compare-and-sets of their tags: good for counting and drawing, not for judging. */
+    /**
+     * Returns an approximation of this history as gets and CAS operations on the hash tags. It is suitable for
+     * statistics and visualization, but not for checking.
+     */
     public History outline() {
         return new History(operations.stream().map(TxnOperation::outline).toList());
     }
 
-    /** Writes a JSON object for the clocks, then one for each operation; {@code protocol/README.md} has the form. */
+    /**
+     * Writes the history as JSON: one object for the clock bounds, then one per operation. {@code protocol/README.md}
+     * describes the format.
+     */
     public void write(Appendable out) throws IOException {
         TxnJson.write(this, out);
     }
 
-    /** Whether these bytes begin as {@link #write} begins; none of them is taken. */
+    /** Returns whether the stream starts with the header that {@link #write} produces, without consuming any bytes. */
     public static boolean isNext(BufferedInputStream in) throws IOException {
         in.mark(TxnJson.BEGINNING.length());
         boolean is =
@@ -67,9 +83,9 @@ public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
     }
 
     /**
-     * Reads what {@link #write} wrote, to the end. The caller closes the stream.
+     * Reads a complete transaction history in the format of {@link #write}. The caller closes the stream.
      *
-     * @throws HistoryFormatException if it is something else, with line and column
+     * @throws HistoryFormatException if the input is not in that format; the message gives the line and column
      */
     public static TxnHistory read(InputStream in) throws IOException {
         return TxnJson.read(in);

@@ -13,7 +13,7 @@ import kvctl.check.TxnOperation.Outcome;
 import kvctl.protocol.Txn;
 import kvctl.text.TextDecoder;
 
-/** A {@link TxnHistory} as lines of JSON. Unknown fields are refused, as in {@link JsonHistory}. */
+/** Reads and writes a {@link TxnHistory} as JSON Lines. Unknown fields are rejected, as in {@link JsonHistory}. */
 final class TxnJson {
     static final String BEGINNING = "{\"txnHistory\":";
 
@@ -25,7 +25,7 @@ final class TxnJson {
     private final int column;
     private final Map<String, JsonReader.Field> fields;
 
-    /** Reads the next object. */
+    /** Reads the next JSON object and rejects any field that is not in {@code allowed}. */
     private TxnJson(SourceReader text, List<String> allowed) throws IOException {
         line = text.line();
         column = text.column();
@@ -115,7 +115,10 @@ final class TxnJson {
         return TxnOperation.bytes((String) text);
     }
 
-    /** An array of arrays whose items have these types; a missing one is empty. */
+    /**
+     * Returns a field that is an array of arrays whose elements have the given types. A missing field is treated as an
+     * empty array.
+     */
     private List<List<?>> rows(String name, List<Class<?>> types) throws HistoryFormatException {
         List<List<?>> rows = new ArrayList<>();
         for (Object item : field(name, List.class, List.of())) {
@@ -140,7 +143,11 @@ final class TxnJson {
         return count;
     }
 
-    /** @param otherwise null: the field must be there */
+    /**
+     * Returns the value of a field after checking its type.
+     *
+     * @param defaultValue the value to use if the field is absent, or null if the field is required
+     */
     private <T> T field(String name, Class<T> type, T otherwise) throws HistoryFormatException {
         Object value = fields.containsKey(name) ? fields.get(name).value() : otherwise;
         if (!type.isInstance(value)) {

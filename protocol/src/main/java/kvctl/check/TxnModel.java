@@ -7,28 +7,36 @@ import kvctl.check.TxnOperation.Outcome;
 import kvctl.protocol.Txn;
 
 /**
- * The model of the keys of one tag; never changes. It knows when a key may end at the earliest, but not when it must: a cluster
- * that is down does not count the time.
+ * The immutable sequential model of the keys that share one hash tag. It tracks the earliest time at which each key may
+ * expire, but no latest time, because TTLs do not count down while the cluster is down.
  *
- * @param version the highest one that a commit has told
+ * @param version the highest version that a commit has reported
  */
 record TxnModel(Map<String, Cell> cells, long version) {
     static final TxnModel EMPTY = new TxnModel(Map.of(), 0);
 
-    /** The earliest end of a key that has none. */
+    /** The earliest expiry time of a key without a TTL. */
     static final long NEVER = Long.MAX_VALUE;
 
-    /** @param version {@link Operation#NOT_TOLD} where no answer has told it: any version fits then */
+    /**
+     * The modeled state of one key: its value, version and earliest expiry time.
+     *
+     * @param version {@link Operation#NOT_TOLD} if no response has reported the version, in which case any version
+     *     matches
+     */
     record Cell(String value, long version, long earliestEndNs) {}
 
-    /** The state after a key has ended. */
+    /** Returns the state after a key has expired. */
     TxnModel without(String key) {
         Map<String, Cell> rest = new HashMap<>(cells);
         rest.remove(key);
         return new TxnModel(rest, version);
     }
 
-    /** The state after an operation, which takes effect if its outcome is unknown; null if its answer is impossible here. */
+    /**
+     * Returns the state after applying an operation, or null if its response is impossible in this state. An operation
+     * with an unknown outcome is assumed to take effect.
+     */
     TxnModel step(TxnOperation op, TxnHistory.Clocks clocks) {
         if (op.txn() == null) {
             return isRead(op, cells.get(op.key()), clocks) ? this : null;
@@ -64,7 +72,10 @@ record TxnModel(Map<String, Cell> cells, long version) {
                 : version != 0 && (cell.version == version || cell.version == Operation.NOT_TOLD);
     }
 
-    /** Whether a condition may come out so; both are possible where the model lacks the version or the time left. */
+    /**
+     * Returns whether a condition can evaluate to {@code holds}. Both results are possible if the model does not know
+     * the key's version or remaining TTL.
+     */
     private static boolean may(boolean holds, Txn.Condition condition, Cell cell) {
         long number = condition.number();
         return switch (condition.test()) {
@@ -116,7 +127,7 @@ record TxnModel(Map<String, Cell> cells, long version) {
         return fits && isInOrder ? new TxnModel(after, Math.max(version, taken)) : null;
     }
 
-    /** The key after a write; null: there is none. */
+    /** Returns the state of a key after a write, or null if the key does not exist afterwards. */
     private static Cell cell(Txn.Write write, Cell old, long sum, long version, long endNs) {
         String value = TxnOperation.text(write.value());
         long keptNs = old == null ? NEVER : old.earliestEndNs;
@@ -136,7 +147,10 @@ record TxnModel(Map<String, Cell> cells, long version) {
         };
     }
 
-    /** Whether a write is sure to change its key. A new end may fall on the same ms as the old one, which is no change. */
+    /**
+     * Returns whether a write definitely changes its key and so needs a new version. Replacing one TTL with another may
+     * yield the same expiry millisecond, which is not a change.
+     */
     private static boolean takesVersion(Txn.Write write, Cell old, long endNs) {
         return switch (write.action()) {
             case PUT, APPEND, INCR, PUBLISH -> true;
@@ -145,7 +159,10 @@ record TxnModel(Map<String, Cell> cells, long version) {
         };
     }
 
-    /** Null: the increment is refused. */
+    /**
+     * Returns the result of an increment, or null if it is rejected because the value is not an integer or the sum
+     * overflows.
+     */
     private static Long sum(Cell cell, long by) {
         Long number = cell == null ? Long.valueOf(0) : Txn.integer(TxnOperation.bytes(cell.value));
         try {

@@ -7,38 +7,40 @@ import java.util.stream.Collectors;
 import kvctl.protocol.Txn;
 
 /**
- * One get or one transaction of a client and how it ended, as the client saw it. Keys and values are bytes as ISO-8859-1 text.
+ * One get or transaction in a history, with its outcome as the client observed it. Keys and values are bytes
+ * represented as ISO-8859-1 strings.
  *
- * @param key of a get; null for a transaction
- * @param txn null for a get
- * @param endNs {@link Operation#OPEN} if the outcome is unknown
+ * @param key the key of a get, or null for a transaction
+ * @param txn the transaction, or null for a get
+ * @param endNs the time of the response, or {@link Operation#OPEN} if the outcome is unknown
  */
 public record TxnOperation(int process, String key, Txn txn, long startNs, long endNs, Answer answer) {
-    /** The ways in which an operation ends. */
+    /** The possible outcomes of a get or transaction. */
     public enum Outcome {
-        /** A get was answered. */
+        /** A get completed and returned a result. */
         READ,
         COMMITTED,
-        /** A condition did not hold. */
+        /** A condition of the transaction did not hold. */
         UNMET,
-        /** The conditions held, but an increment was impossible. */
+        /** The transaction was rejected: its conditions held, but an increment was impossible. */
         REFUSED,
-        /** The operation had no effect, and tells nothing about the keys. */
+        /** The operation had no effect and reveals nothing about the keys. */
         FAILED,
         /** The operation may have taken effect, or may still do so. */
         UNKNOWN
     }
 
     /**
-     * The answer to an operation.
+     * The response to a get or transaction.
      *
-     * @param value that a get returned; null: there is no such key
-     * @param version of the key that was read or whose condition did not hold, or that a commit told
-     * @param number of a get the ms that the key has left (0: no end); of a commit the sum of its last increment; else the place of
-     *     the condition that did not hold, from 0
+     * @param value the value that a get returned, or null if the key did not exist
+     * @param version the version of the key that was read or whose condition failed, or the version that a commit
+     *     reported
+     * @param number for a get, the remaining TTL in milliseconds (0 if the key has no TTL); for a commit, the result of
+     *     its last increment; otherwise the zero-based index of the condition that failed
      */
     public record Answer(Outcome outcome, String value, long version, long number) {
-        /** An answer that tells nothing but its outcome. */
+        /** Returns a response that carries only an outcome. */
         public static Answer of(Outcome outcome) {
             return new Answer(outcome, null, 0, 0);
         }
@@ -48,26 +50,26 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
         return answer.outcome();
     }
 
-    /** The keys that it names; one may stand there several times. */
+    /** Returns the keys that the operation refers to. The list may contain duplicates. */
     public List<String> keys() {
         return txn == null
                 ? List.of(key)
                 : txn.keys().stream().map(TxnOperation::text).toList();
     }
 
-    /** The <code>{tag}</code> of its keys. */
+    /** Returns the hash tag (<code>{tag}</code>) that the operation's keys share. */
     public String tag() {
         return tagOf(txn == null ? key : text(txn.firstKey()));
     }
 
-    /** The <code>{tag}</code> of a key; a key without one is its own. */
+    /** Returns the hash tag (<code>{tag}</code>) of a key, including the braces, or the key itself if it has no tag. */
     public static String tagOf(String key) {
         int open = key.indexOf('{');
         int close = open < 0 ? -1 : key.indexOf('}', open + 1);
         return close > open + 1 ? key.substring(open, close + 1) : key;
     }
 
-    /** Bytes in the form that histories have. */
+    /** Converts bytes to the ISO-8859-1 string that represents them in a history. */
     public static String text(byte[] bytes) {
         return new String(bytes, StandardCharsets.ISO_8859_1);
     }
@@ -76,7 +78,10 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
         return text.getBytes(StandardCharsets.ISO_8859_1);
     }
 
-    /** The same as a get or a cas of its tag: good for counting and drawing, not for judging. */
+    /**
+     * Approximates this operation as a get or CAS on its hash tag. The result is suitable for statistics and
+     * visualization, but not for checking.
+     */
     Operation outline() {
         Call call = txn == null
                 ? Call.get(process, tag(), startNs)
@@ -90,13 +95,13 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
         };
     }
 
-    /** The part of a key behind its tag, which is enough where the tag is known. */
+    /** Returns the part of a key after its hash tag, which identifies the key where the tag is already known. */
     static String name(String key) {
         String tag = tagOf(key);
         return key.substring(key.length() == tag.length() ? 0 : key.indexOf(tag) + tag.length());
     }
 
-    /** A transaction in words, with keys named by what follows their tag. */
+    /** Formats a transaction as readable text, with each key shortened to the part after its hash tag. */
     public static String text(Txn txn) {
         return txn.conditions().isEmpty()
                 ? writes(txn)
@@ -154,7 +159,10 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
         };
     }
 
-    /** The line in a report: {@code p3 if lock is missing: put lock "x" for 300 ms -> v7 [120..340]}. */
+    /**
+     * Formats the operation for reports, for example {@code p3 if lock is missing: put lock "x" for 300 ms -> v7
+     * [120..340]}.
+     */
     @Override
     public String toString() {
         String call = txn == null ? "get " + name(key) : text(txn);

@@ -14,33 +14,46 @@ import java.util.stream.Collectors;
 import kvctl.check.TxnOperation.Outcome;
 
 /**
- * Looks for an order of one tag's operations that {@link TxnModel} can follow. The end of a key is one more step, which may be put
- * anywhere after its earliest time. Three things keep the search short: commits go in by their versions, an answer that fits and
- * changes nothing goes in at once, and a state is not searched again with more unknown transactions used up.
+ * Searches for a linearization of one hash tag's operations that {@link TxnModel} accepts. The expiry of a key is an
+ * additional step that may be placed anywhere after its earliest expiry time.
+ *
+ * <p>Three optimizations prune the search: commits are tried only in version order; a read-only operation whose
+ * response matches is linearized immediately; and a visited state is not searched again with a superset of the
+ * indeterminate transactions already applied.
  */
 final class TxnSearch {
-    /** The size of the objects that a remembered state is made of, roughly. */
+    /** The approximate memory footprint of one visited state, in bytes. */
     private static final int STATE_BYTES = 600;
 
     private static final int STEPS_PER_LOOK = 1024;
 
-    /** The last operations of the order that a violation shows, beside the last write of each key. */
+    /**
+     * The number of operations at the end of the longest partial linearization that a violation report shows, in
+     * addition to the last write to each key.
+     */
     private static final int SHOWN = 4;
 
-    /** @param taken the answered operations that are in the order */
+    /**
+     * A state of the search, used as the key of the visited-state cache.
+     *
+     * @param linearized the completed operations that have been linearized so far
+     */
     private record Place(LinearizedSet taken, TxnModel state) {}
 
-    /** An order, by its last step. */
+    /** A partial linearization, represented by its last step and a link to the preceding prefix. */
     private static final class Order {
         final Order before;
 
-        /** Null: a key has ended. */
+        /** The operation of the last step, or null if that step is the expiry of a key. */
         final TxnOperation last;
 
         final Place place;
         final BitSet unknownsUsed;
 
-        /** The number of answered operations in it, and the first one that is not. */
+        /**
+         * The number of completed operations in this prefix. {@code firstRemainingId} is the id of the first one that
+         * is not in it.
+         */
         final int length;
 
         final int firstOpen;
@@ -116,7 +129,10 @@ final class TxnSearch {
         return known.add(order.unknownsUsed);
     }
 
-    /** The numbers of the answered operations that may come next: no other one that is left ended before they began. */
+    /**
+     * Returns the ids of the completed operations that may be linearized next, because no other remaining operation
+     * ended before they were invoked.
+     */
     private List<Integer> candidates(Order order) {
         List<Integer> ids = new ArrayList<>();
         long untilNs = Long.MAX_VALUE;
@@ -129,7 +145,7 @@ final class TxnSearch {
         return ids;
     }
 
-    /** The orders that have one step more, the most likely first. */
+    /** Returns the partial linearizations that extend the given one by a single step, most likely first. */
     private List<Order> longer(Order order) {
         List<Integer> ids = candidates(order);
         long untilNs = Long.MAX_VALUE;
@@ -160,7 +176,10 @@ final class TxnSearch {
         return longer;
     }
 
-    /** Adds the steps that no client was told of, as far as they can happen by then: ends of keys, and unknown transactions. */
+    /**
+     * Adds the steps that no client received a response for and that can occur by {@code untilNs}: key expirations and
+     * transactions with an unknown outcome.
+     */
     private void addUnanswered(Order order, long untilNs, List<Order> longer) {
         TxnModel state = order.place.state;
         state.cells().forEach((key, cell) -> {
@@ -202,7 +221,10 @@ final class TxnSearch {
                         .toList());
     }
 
-    /** The operation that is due first; if that has seen a version that is still to come, the commit that it waits for. */
+    /**
+     * Returns the operation to blame for a violation: the candidate that ends first or, if that one observed a version
+     * that is not linearized yet, the commit that it depends on.
+     */
     private static TxnOperation stuck(List<TxnOperation> next) {
         TxnOperation due =
                 next.stream().min(Comparator.comparingLong(TxnOperation::endNs)).orElseThrow();
@@ -213,7 +235,10 @@ final class TxnSearch {
                 .orElse(due);
     }
 
-    /** Whether the last step of an order wrote one of these keys; those that it wrote are removed. */
+    /**
+     * Removes from {@code keys} those that the last step of a partial linearization wrote, and returns whether there
+     * were any.
+     */
     private static boolean explains(Order order, Set<String> keys) {
         Map<String, TxnModel.Cell> before = order.before.place.state.cells();
         Map<String, TxnModel.Cell> after = order.place.state.cells();

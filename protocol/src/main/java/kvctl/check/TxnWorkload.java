@@ -20,18 +20,25 @@ import kvctl.protocol.Txn.Condition;
 import kvctl.protocol.Txn.Write;
 
 /**
- * Draws requests on keys that share a tag, sends them, and writes down what the clients see. Each tag has a {@value #LOCK}, a pair
- * {@code a} and {@code b} that changes together, a counter {@code n}, and a session {@code s} whose end comes and goes. Values are
- * unique, so that a read names its write. Thread-safe.
+ * A random transaction workload: generates requests on keys that share a hash tag, sends them and records the history.
+ * Each tag has a {@value #LOCK}, a pair {@code a} and {@code b} that are updated together, a counter {@code n}, and a
+ * session {@code s} whose TTL is repeatedly set and removed. Written values are unique, so each read identifies the
+ * write that it observed. Thread-safe.
  */
 public final class TxnWorkload {
-    /** The name of a tag's lock, which is taken if it is missing, and renewed or released if it has the holder's value. */
+    /**
+     * The name of the lock key of each hash tag. The lock is acquired if the key is missing, and renewed or released if
+     * it has the holder's value.
+     */
     public static final String LOCK = "lock";
 
-    /** The keys of a tag, behind it. */
+    /** The names of the keys of each hash tag. A full key is the tag followed by one of these names. */
     public static final List<String> NAMES = List.of(LOCK, "a", "b", "n", "s");
 
-    /** A tag is left for a new one after so many unknown writes: each of them can double the search. */
+    /**
+     * The number of writes with an unknown outcome after which a hash tag is replaced by a new one, because each of
+     * them can double the search space.
+     */
     private static final int UNKNOWN_WRITES = 6;
 
     private static final Answer NOTHING_SEEN = new Answer(Outcome.READ, "", 0, 0);
@@ -42,15 +49,21 @@ public final class TxnWorkload {
     private final int[] unknownWrites;
     private final List<TxnOperation> operations = new ArrayList<>();
 
-    /** The values that any client has last read or written, so that conditions hold often. */
+    /**
+     * The last value that any client read or wrote for each key. Conditions are built from these, so that they often
+     * hold.
+     */
     private final Map<String, Answer> seen = new HashMap<>();
 
     private long values;
 
     /**
-     * @param prefix of all keys; another one for each run, because a history begins with keys that are not there
-     * @param ttlMaxMs the longest time to live; most are much shorter
-     * @param clockNs monotonic
+     * Creates a workload that spreads its requests over {@code tags} hash tags.
+     *
+     * @param prefix the prefix of all keys; it must differ for each run, because a history starts with keys that do not
+     *     exist
+     * @param maxTtlMs the maximum TTL; most TTLs are much shorter
+     * @param clockNs a monotonic clock in nanoseconds
      */
     public TxnWorkload(String prefix, int tags, int ttlMaxMs, LongSupplier clockNs) {
         this.prefix = prefix;
@@ -59,16 +72,19 @@ public final class TxnWorkload {
         this.unknownWrites = new int[tags];
     }
 
-    /** All that was called so far, by start; what is still under way is unknown. */
+    /**
+     * Returns all operations invoked so far, in invocation order. Operations that are still in flight have an unknown
+     * outcome.
+     */
     public synchronized List<TxnOperation> operations() {
         return List.copyOf(operations);
     }
 
     /**
-     * Sends one transaction or write.
+     * Sends and records one random transaction or single-key write.
      *
-     * @param client waits for a majority
-     * @return fails with a {@link KvException} if there was no answer
+     * @param client a client that waits for writes to be acknowledged by a majority
+     * @return a future that fails with a {@link KvException} if the request failed or received no response
      */
     public CompletableFuture<TxnOperation> write(KvClient client, int process, RandomGenerator dice) {
         int number = dice.nextInt(unknownWrites.length);
@@ -87,12 +103,16 @@ public final class TxnWorkload {
         });
     }
 
-    /** One of the keys that are in use. */
+    /** Returns a random key from those currently in use. */
     public String anyKey(RandomGenerator dice) {
         return tag(dice.nextInt(unknownWrites.length)) + NAMES.get(dice.nextInt(NAMES.size()));
     }
 
-    /** Reads a key; fails as {@link #write} does. @param client reads linearizably */
+    /**
+     * Reads a key and records the operation. The future fails in the same way as that of {@link #write}.
+     *
+     * @param client a client that performs linearizable reads
+     */
     public CompletableFuture<TxnOperation> get(KvClient client, int process, String key) {
         return record(process, key, null, () -> client.getAsync(TxnOperation.bytes(key)));
     }
@@ -114,7 +134,10 @@ public final class TxnWorkload {
         return seen.getOrDefault(TxnOperation.text(key), NOTHING_SEEN);
     }
 
-    /** The writes of older releases meet ends, too. Each is written down as the transaction that does the same. */
+    /**
+     * Sends a non-transactional write, so that the write requests of older releases are also tested against keys with a
+     * TTL. The write is recorded as the equivalent transaction.
+     */
     private CompletableFuture<TxnOperation> sendPlain(KvClient client, int process, Draw draw) {
         byte[] key = draw.key("s");
         byte[] value = draw.value;
@@ -133,7 +156,7 @@ public final class TxnWorkload {
         };
     }
 
-    /** The parts of one request. */
+    /** Generates one random request for a given hash tag and unique value. */
     private final class Draw {
         final String tag;
         final byte[] value;
@@ -182,7 +205,8 @@ public final class TxnWorkload {
             Txn unchanged = Txn.when(sameVersion(a), sameValue(b));
             return switch (dice.nextInt(6)) {
                 case 0 -> unchanged;
-                case 1 -> Txn.of(Write.put(a, value), Write.incr(b, 1)); // Refused half-way if b holds a text.
+                // The transaction is rejected after its first write if {@code b} does not hold an integer.
+                case 1 -> Txn.of(Write.put(a, value), Write.incr(b, 1));
                 case 2 -> Txn.of(Write.put(a, value), Write.put(b, value), Write.publish(key("news"), value));
                 case 3 -> {
                     long ttlMs = ttlMs();
@@ -212,7 +236,7 @@ public final class TxnWorkload {
         }
     }
 
-    // --- writing it down ---
+    // --- recording ---
 
     private CompletableFuture<TxnOperation> record(
             int process, String key, Txn txn, Supplier<CompletableFuture<Result>> send) {
