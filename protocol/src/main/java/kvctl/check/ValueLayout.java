@@ -7,22 +7,25 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * How the values in a history's events are made. Its calls tell: a key may stand first, {@code [key value]}, as
- * jepsen.independent has it, and a version before the value, {@code [version value]}, as in the tests of etcd, whose calls
- * don't know it yet and have {@code nil} there.
+ * The structure of the {@code :value} field in the events of a history, inferred mainly from the invocations. The value
+ * may be preceded by a key, {@code [key value]}, as in jepsen.independent. It may also be preceded by a version,
+ * {@code [version value]}, as in Jepsen's etcd tests, where invocations have {@code nil} because the version is not
+ * known yet.
  */
 record ValueLayout(boolean keyed, boolean versioned) {
     private static final Set<String> VERSIONED = Set.of("value", "version");
 
     /**
-     * The value of an event, taken apart.
+     * The {@code :value} field of an event, split into key, version and register value.
      *
-     * @param key null if it has none
-     * @param version null if it has none
+     * @param key the key, or null if there is none
+     * @param version the version, or null if there is none
      */
     record Parts(Object key, Object version, Object value) {}
 
-    /** What the calls say that were looked at; null: nothing yet. */
+    /**
+     * Infers the value layout from invocations, which must all agree. A null field means that there is no evidence yet.
+     */
     private static final class Votes {
         private Boolean keyed;
         private Boolean versioned;
@@ -63,14 +66,20 @@ record ValueLayout(boolean keyed, boolean versioned) {
         return new ValueLayout(shape.keyed, shape.versioned || isTold);
     }
 
-    /** An answer may be {@code {:value 7, :version 1}}, behind a key or not. */
+    /**
+     * Returns whether the event's value is a map such as {@code {:value 7, :version 1}}, with or without a preceding
+     * key.
+     */
     private static boolean isVersionNamed(Event event) {
         Object value = event.get("value");
         Object last = value instanceof List<?> pair && pair.size() == 2 ? pair.get(1) : value;
         return last instanceof Map<?, ?> map && !named(map).isEmpty();
     }
 
-    /** The fields of a value with its version; none if it is something else. */
+    /**
+     * Returns the entries of a map that has exactly the keys {@code value} and {@code version}, or an empty map for any
+     * other map.
+     */
     private static Map<String, Object> named(Map<?, ?> map) {
         Map<String, Object> fields = new HashMap<>();
         map.forEach((name, value) -> fields.put(
@@ -78,7 +87,10 @@ record ValueLayout(boolean keyed, boolean versioned) {
         return fields.keySet().equals(VERSIONED) ? fields : Map.of();
     }
 
-    /** The event's value; of a cas {@code [key old new]} as others have it, {@code [key [old new]]}. */
+    /**
+     * Returns the event's value, converting the flat CAS form {@code [key old new]} that some tools use to
+     * {@code [key [old new]]}.
+     */
     private static Object given(Event event, Operation.Kind kind) {
         Object value = event.get("value");
         boolean isFlat =
@@ -86,7 +98,10 @@ record ValueLayout(boolean keyed, boolean versioned) {
         return isFlat ? Arrays.asList(((List<?>) value).get(0), ((List<?>) value).subList(1, 3)) : value;
     }
 
-    /** Calls may have the value alone, and only answers {@code [version value]}; a list that was read would look the same. */
+    /**
+     * Returns whether completed writes have the form {@code [version value]}, which is possible even if invocations
+     * carry only the value. Reads are not examined, because a read that returned a list would look the same.
+     */
     private boolean isVersionToldByWrites(List<Event> events) throws HistoryFormatException {
         for (Event event : events) {
             if (event.word("type").equals("ok") && EventHistory.kind(event) == Operation.Kind.PUT) {
@@ -97,7 +112,10 @@ record ValueLayout(boolean keyed, boolean versioned) {
         return false;
     }
 
-    /** Whether the value is a pair of something and what is meant; what a cas means is a pair itself. */
+    /**
+     * Returns whether a value is a pair of a prefix (a key or version) and the actual value. The actual value of a
+     * value-based CAS is itself a pair.
+     */
     private static boolean hasMore(Event event, Operation.Kind kind, Object value) {
         if (!(value instanceof List<?> pair) || pair.size() != 2) {
             return false;

@@ -4,19 +4,21 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * What the checker found.
+ * The result of checking a history, with a counterexample if it is not linearizable.
  *
- * @param kind the answer
- * @param key the key it stands on; null if ok, or if there was too little load
- * @param reason one line; null if ok
- * @param operations of a violation: the longest order of the window's operations that explains what was seen, and last
- *     one that can't follow
- * @param window of a violation: the fewest operations of the key found that no order explains, by start. The answers of
- *     those that reach over its edges are not needed for that: in {@code operations} they are unknown
- * @param anyStart no order explains the window, whatever was there before it; if false, the window is the beginning
- * @param counts what was looked at
- * @param stale reads were judged as stale ones ({@link Staleness}); the last of {@code operations} is one that broke its
- *     promise
+ * @param kind the overall result
+ * @param key the key that the verdict refers to; null if the verdict is {@code OK} or the load was insufficient
+ * @param reason a one-line explanation; null if the verdict is {@code OK}
+ * @param operations for a violation, the longest partial linearization of the window, followed by an operation that
+ *     cannot extend it
+ * @param window for a violation, the smallest set of the key's operations found that has no linearization, sorted by
+ *     invocation time. The responses of operations that cross the edges of the window are not needed for the violation,
+ *     and {@code operations} shows their outcome as unknown
+ * @param anyStart true if the window has no linearization from any initial state; false if the window starts at the
+ *     beginning of the history
+ * @param counts statistics about the check
+ * @param stale whether reads were checked as stale reads (see {@link Staleness}); if so, the last of {@code operations}
+ *     is the one that violated a guarantee
  */
 public record Verdict(
         Kind kind,
@@ -29,24 +31,26 @@ public record Verdict(
         boolean stale) {
     static final Verdict OK = new Verdict(Kind.OK, null, null, List.of(), List.of(), false, Counts.NONE, false);
 
-    /** The answers. */
+    /** The possible results of a check. */
     public enum Kind {
-        /** The history can be explained. */
+        /** The history is consistent with the model: no violation exists. */
         OK,
-        /** No order of the operations explains what was seen. */
+        /** No valid order of the operations is consistent with the observed responses. */
         VIOLATED,
-        /** The search was given up, or there was too little load. */
+        /** The check was inconclusive: the search exhausted its budget, or the history had too little load. */
         UNKNOWN
     }
 
     /**
-     * How the verdict came about.
+     * Statistics about a check: how much was checked, and which algorithm decided each key.
      *
-     * @param operations all of the history, {@code unknown} of them without a known outcome
-     * @param byWitness keys decided by the order of the log, {@code byVersions} by their versions, {@code bySearch} by
-     *     their values, by search, or not at all
-     * @param violated keys that are
-     * @param undecided keys whose search was given up
+     * @param operations the number of operations in the history
+     * @param unknown the number of operations with an unknown outcome
+     * @param byWitness the number of keys decided by Raft log order
+     * @param byVersions the number of keys decided by version order
+     * @param bySearch the number of keys decided by their values or by search, or left undecided
+     * @param violated the number of keys with a violation
+     * @param undecided the number of keys whose search exhausted its budget
      */
     public record Counts(
             int keys,
@@ -76,7 +80,7 @@ public record Verdict(
         return new Verdict(kind, key, reason, operations, window, anyStart, counts, true);
     }
 
-    /** The answer, the reason, and what shows it. */
+    /** Formats the result, the reason and the counterexample. */
     @Override
     public String toString() {
         StringBuilder out = new StringBuilder(kind.name());

@@ -6,14 +6,21 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The quick check of one key, O(n log n): answers tell versions, versions order the writes, and each read stands
- * behind the write it saw. What is left to check is that this one order fits the model and the times. What is wrong whatever the unknown writes did is found first. Where that is not enough to know (unknown
- * writes that can be placed in several ways) it says nothing and leaves the key to {@link Search}.
+ * Checks one key in O(n log n) time, using the versions in the responses. Versions order the writes, and each read
+ * follows the write that it observed, so it only remains to verify this single order against the register model and
+ * real-time order.
+ *
+ * <p>Violations that hold regardless of what the indeterminate writes did are detected first. If the result depends on
+ * indeterminate writes that can be placed in several ways, the check is inconclusive and leaves the key to
+ * {@link LinearizationSearch}.
  */
 final class VersionOrderChecker {
-    /** What a key was from one version to the next. */
+    /** One version of the key: the write that created it, its value and the operations that observed it. */
     private static final class Span {
-        /** Null: the version was seen, but who wrote it must be found among the unknown writes. */
+        /**
+         * The write that created this version, or null if the version was observed but its write has yet to be found
+         * among the indeterminate writes.
+         */
         Operation write;
 
         String value;
@@ -32,7 +39,7 @@ final class VersionOrderChecker {
         this.key = key;
     }
 
-    /** Null: can't say. */
+    /** Checks the operations of one key by version order. Returns null if the check is inconclusive. */
     static Verdict check(String key, List<Operation> operations) {
         for (Operation op : operations) {
             if (op.done() && op.version() == Operation.NOT_TOLD) {
@@ -65,7 +72,7 @@ final class VersionOrderChecker {
         return guessed ? null : verdict;
     }
 
-    /** The check without times: whether the key had at some time what each answer tells, be it long ago. */
+    /** Checks that the key held each observed value at some time, however long ago. Real-time order is ignored. */
     static Verdict existed(String key, List<Operation> operations) {
         VersionOrderChecker check = new VersionOrderChecker(key);
         Verdict verdict = check.sort(operations);
@@ -78,7 +85,7 @@ final class VersionOrderChecker {
         return check.unknown.isEmpty() ? check.follow() : check.findWriters();
     }
 
-    /** Each version that nobody is known to have written must be that of an unknown write. */
+    /** Checks that each observed version without a known write can have been created by an indeterminate write. */
     private Verdict findWriters() {
         for (Span span : spans.values()) {
             for (Operation reader : span.write == null ? span.readers : List.<Operation>of()) {
@@ -97,7 +104,7 @@ final class VersionOrderChecker {
         return Verdict.OK;
     }
 
-    /** Puts every operation to the version it stands on. */
+    /** Groups the completed operations by the version that they wrote or observed. */
     private Verdict sort(List<Operation> operations) {
         spans.put(0L, new Span());
         for (Operation op : operations) {
@@ -126,7 +133,10 @@ final class VersionOrderChecker {
         return Verdict.OK;
     }
 
-    /** Lets the model follow the writes in the order of their versions, and compares what was read. */
+    /**
+     * Replays the writes in version order against the register model, and compares the resulting values with those that
+     * were read.
+     */
     private Verdict follow() {
         long version = 0;
         Span before = spans.get(0L);
@@ -150,15 +160,20 @@ final class VersionOrderChecker {
                     return bad(DIFFERENT, span.write, reader);
                 }
             }
+            // Release the previous value; otherwise memory use is quadratic in the length of a value that is built by
+            // appends.
             before.value =
-                    null; // Or the values of a key that is appended to weigh as much as the square of its length.
+                    null;
             before = span;
             version = entry.getKey();
         }
         return Verdict.OK;
     }
 
-    /** What is wrong whatever the unknown writes did with the answers of one version. */
+    /**
+     * Checks that the responses for each version agree with each other and with its write. These violations hold
+     * regardless of the indeterminate writes.
+     */
     private Verdict compare() {
         for (Span span : spans.values()) {
             String value =
@@ -181,13 +196,16 @@ final class VersionOrderChecker {
     }
 
     /**
-     * Each read of a missing key must be able to stand before all versions or right behind a delete. That is also enough: if
-     * each takes the first such place from which nobody later was over before it was asked for, no two of them are in
-     * the wrong order, because one that was over before another was called finds no later place than that.
+     * Checks that each read of a missing key can be placed before all versions or directly after a delete. This is also
+     * sufficient. Place each such read at the first of these positions for which no operation on a later version
+     * completed before the read was invoked. Then no two of the reads violate real-time order, because a read that
+     * completed before another was invoked never gets a later position.
      */
     private Verdict findMissing() {
-        TreeMap<Long, Operation> absent = new TreeMap<>(); // earliest begin -> whose end is the latest end
-        Operation soonest = null; // Of all that stand on later versions, the one that was over first.
+        // Maps the earliest start of each period in which the key is missing to the operation whose response is the
+        // latest end of that period.
+        TreeMap<Long, Operation> absent = new TreeMap<>();
+        Operation soonest = null; // The operation that completed first among all those on later versions.
         for (Span span : spans.descendingMap().values()) {
             boolean leavesNone =
                     span.write == null ? span.readers.isEmpty() : span.write.kind() == Operation.Kind.DELETE;
@@ -215,7 +233,10 @@ final class VersionOrderChecker {
         return one == null || other != null && other.endNs() < one.endNs() ? other : one;
     }
 
-    /** Whether the reader of a version, a cas or delete that changed nothing among them, can have found this value. */
+    /**
+     * Returns whether the response of an operation that observed a version (a get, or a CAS or delete that changed
+     * nothing) is consistent with {@code value}.
+     */
     private static boolean saw(Operation reader, String value) {
         return switch (reader.kind()) {
             case GET -> value != null && value.equals(reader.value());
@@ -247,7 +268,10 @@ final class VersionOrderChecker {
         };
     }
 
-    /** The one unknown write that explains what was read; null: none or several. */
+    /**
+     * Returns the only indeterminate write that can have produced the value read at a version, or null if there is none
+     * or more than one.
+     */
     private Operation writerOf(Span span, Span before, long version) {
         String seen = null;
         for (Operation reader : span.readers) {
@@ -267,9 +291,10 @@ final class VersionOrderChecker {
     }
 
     /**
-     * Gives each write the earliest time that the order allows, and looks whether anyone is too late.
+     * Assigns each write the earliest linearization point that the version order allows, and checks that no operation
+     * completed before its earliest point.
      *
-     * @param guesses also counts the writes that were found among the unknown ones
+     * @param includeInferredWrites whether to include the indeterminate writes that were matched to a version
      */
     private Verdict time(boolean guesses) {
         long lowNs = Long.MIN_VALUE;

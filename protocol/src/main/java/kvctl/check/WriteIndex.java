@@ -7,9 +7,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
 
-/** The writes of one key that happened or may have happened, by what they leave. A delete leaves null. */
+/**
+ * Indexes the writes of one key that took effect, or may have, by the value or suffix that they write. Deletes are
+ * indexed under null.
+ */
 final class WriteIndex {
-    /** Writes that replace the value, by start. */
+    /** The writes that replace the entire value, keyed by that value. Each list is sorted by invocation time. */
     private final Map<String, List<Operation>> whole = new HashMap<>();
 
     private final Map<String, List<Operation>> appended = new HashMap<>();
@@ -31,7 +34,10 @@ final class WriteIndex {
         }
     }
 
-    /** All that can have been the last write before the value was there: those of each list by start. */
+    /**
+     * Returns all writes that can have been the last one to produce {@code value}, as lists that are each sorted by
+     * invocation time.
+     */
     List<List<Operation>> of(String value) {
         List<List<Operation>> found = new ArrayList<>(1);
         if (whole.containsKey(value)) {
@@ -46,7 +52,7 @@ final class WriteIndex {
         return found;
     }
 
-    /** The only one of them; null if there are several, or none. */
+    /** Returns the only write that can have produced {@code value}, or null if there is none or more than one. */
     Operation only(String value) {
         List<List<Operation>> found = of(value);
         return found.size() == 1 && found.get(0).size() == 1 ? found.get(0).get(0) : null;

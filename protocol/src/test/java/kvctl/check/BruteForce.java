@@ -7,9 +7,10 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Tries everything, for small histories: whichever operation nobody must precede comes next; unknown ones may be left
- * over. Shares no code with the engines: its register always has one value and one version, and where nobody told
- * the version that a write took, all that could make a difference are tried.
+ * A brute-force linearizability checker that serves as a test oracle for small histories. It tries every order that
+ * respects real time, and may leave out operations with an unknown outcome. It shares no code with the real checkers:
+ * its register always has one concrete value and version, and if a write's version was not reported, it tries every
+ * version that could affect the result.
  */
 final class BruteForce {
     private record State(int taken, String value, long version) {}
@@ -17,7 +18,7 @@ final class BruteForce {
     private final List<Operation> operations;
     private final Set<State> hopeless = new HashSet<>();
 
-    /** Versions that anyone told or expected. */
+    /** All versions that a response reported or a CAS expected. */
     private final TreeSet<Long> mentioned = new TreeSet<>();
 
     private BruteForce(List<Operation> operations) {
@@ -28,7 +29,11 @@ final class BruteForce {
         }
     }
 
-    /** @param operations of one key, without failed ones and unknown reads; at most some ten */
+    /**
+     * Returns whether the operations of one key are linearizable.
+     *
+     * @param operations at most about ten operations, excluding failed operations and reads with an unknown outcome
+     */
     static boolean explains(List<Operation> operations) {
         return new BruteForce(operations).explainedFrom(new State(0, null, 0));
     }

@@ -9,7 +9,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** The engines against brute force, and against histories that are true because the model ran them. */
+/**
+ * Tests the linearizability checking algorithms against a brute-force checker, and on histories that are linearizable
+ * by construction.
+ */
 class EnginesTest {
     private static final Budget BUDGET = Budget.steps(1_000_000);
 
@@ -89,7 +92,7 @@ class EnginesTest {
         }
     }
 
-    /** The answer to a repeat that another group gives has the index of the first group's log. */
+    /** When another group responds to a retried write, the response carries an index from the original group's log. */
     @Test
     void E7_aLogThatDoesNotFitConvictsNobody() {
         List<Operation> history = List.of(

@@ -13,7 +13,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Files that were put together one after the other, and clocks that are read a little too early. */
+/** Tests how events are ordered when history files are concatenated or timestamps are slightly out of order. */
 class EventOrderTest {
     private static final String SORTED = ": the events were sorted by time.";
 
@@ -27,7 +27,10 @@ class EventOrderTest {
         return Linearizability.check(reading.history()).kind();
     }
 
-    /** An operation from one time to another; {@code MS}: what makes milliseconds of the numbers. */
+    /**
+     * Returns the JSON invocation and completion events of one operation. Each time ends in the placeholder {@code MS},
+     * which tests replace with a suffix that sets the unit.
+     */
     private static String op(int process, String f, String value, int from, int to) {
         String event = "{\"process\": %d, \"f\": \"%s\", \"type\": \"%s\", \"value\": %s, \"time\": %dMS}\n";
         return event.formatted(process, f, "invoke", f.equals("read") ? "null" : value, from)
@@ -60,7 +63,7 @@ class EventOrderTest {
         assertThat(kind(read(python))).as("without a zone").isEqualTo(Verdict.Kind.OK);
     }
 
-    /** By their times the read would have begun before the write was over. */
+    /** Ordered by timestamp, the read would be concurrent with the write, which would hide the violation. */
     @Test
     void anEventThatIsLateByMicrosecondsKeepsItsLine() throws IOException {
         String late = op(1, "write", "5", 10, 20_000) + op(2, "read", "null", 19_995, 30_000);
@@ -78,7 +81,7 @@ class EventOrderTest {
         assertThat(read(WRITER.replace("MS", "")).remark()).isNull();
     }
 
-    /** The read began and ended while the write was under way: it may see it or not. */
+    /** The read starts and ends while the write is in flight, so it may or may not observe the write. */
     @ParameterizedTest
     @ValueSource(strings = {"000000", ".0"})
     void theOrderOfTheFilesChangesNoVerdict(String ms) throws IOException {
@@ -134,7 +137,7 @@ class EventOrderTest {
                 .hasMessageStartingWith("line 1, column 13: ");
     }
 
-    /** Events behind the first array, or below a second line of column names, are part of the history. */
+    /** Events after the first array, or after a second header line, are part of the history. */
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             [{"process":0,"type":"invoke","f":"write","value":1},{"process":0,"type":"ok","f":"write"}] | [{"process":1,"type":"invoke","f":"read"},{"process":1,"type":"ok","f":"read","value":2}]

@@ -17,7 +17,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Histories as other people's tests write them, in folders that are named by what each must get. */
+/**
+ * Tests reading histories produced by other tools. The sample files are in directories named after the expected result.
+ */
 class ForeignHistoriesTest {
     private static Stream<Path> in(String folder) throws IOException, URISyntaxException {
         List<Path> files;
@@ -79,7 +81,10 @@ class ForeignHistoriesTest {
                                 + "string)");
     }
 
-    /** {@code ?}: nobody but the user knows what was there at first; then the value that would explain it. */
+    /**
+     * Only the user knows the initial value of the register. The second column is the initial value that would make the
+     * history linearizable, or {@code -} if none should be suggested.
+     */
     @ParameterizedTest
     @CsvSource(delimiter = '|', nullValues = "-", textBlock = """
             read 0; cas [0 3]; read 3                | 0
@@ -119,7 +124,10 @@ class ForeignHistoriesTest {
         assertThat(Linearizability.check(history).toString()).contains("{at first put register \"0\" -> done");
     }
 
-    /** In ms, and in ns of a clock that counts ms: what follows an answer at the same time is not concurrent with it. */
+    /**
+     * With a millisecond clock, whether written in ms or ns, an invocation listed after a response with the same
+     * timestamp is not concurrent with it.
+     */
     @ParameterizedTest
     @ValueSource(strings = {"7", "7000000"})
     void aCoarseClockDoesNotMakeWrongAnswersRight(String time) throws IOException {
@@ -171,7 +179,10 @@ class ForeignHistoriesTest {
                         + "them in the first line, 'process type f key value' or the like");
     }
 
-    /** A value may have blanks, so only the calls tell where it begins; then it may have commas, too. */
+    /**
+     * A value may contain spaces, so only the invocations show where it starts. In a space-separated table it may
+     * contain commas too.
+     */
     @Test
     void blanksBetweenColumnsAreToldFromThoseInAValue() throws IOException {
         String keyed = "0 invoke put k a, b, c\n0 ok put k a, b, c\n1 invoke get k\n1 ok get k a, b, c\n";
@@ -191,7 +202,10 @@ class ForeignHistoriesTest {
                 .hasMessageStartingWith("line 3, column 1: it is unclear where the key ends");
     }
 
-    /** Of Go's prints, what can be read in two ways; of JSON, what has other fields, or none because of small letters. */
+    /**
+     * Rejects ambiguous printed Go structs, and JSON with unexpected fields or with no fields because the Go fields
+     * were unexported.
+     */
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             [{0 {1 x a b} 100 {} 200}]                                                            | line 1, column 2: this output of Go does not show where a key ends
@@ -207,7 +221,7 @@ class ForeignHistoriesTest {
                 .hasMessageStartingWith(message);
     }
 
-    /** As spreadsheets and old editors save a table. */
+    /** Covers tables as saved by spreadsheets and old editors. */
     @ParameterizedTest
     @ValueSource(
             strings = {
@@ -245,7 +259,10 @@ class ForeignHistoriesTest {
             1\tok\tread\tk\t1
             """;
 
-    /** From slides, PDFs and mails: a verdict would rest on it, or the message would contradict what one sees. */
+    /**
+     * Text copied from slides, PDFs and email can contain invisible or look-alike characters. Unless they are reported,
+     * they affect the verdict or make the error message appear wrong.
+     */
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             EDN  | ["k" nil] | [\u201ck\u201d nil]          | line 3, column 47: \u201c (U+201C) has no meaning here: type " instead
@@ -304,7 +321,7 @@ class ForeignHistoriesTest {
                 .isEqualTo(Verdict.Kind.VIOLATED);
     }
 
-    /** Also lines of a log that a program has made prettier. */
+    /** Also covers Jepsen log lines in which an editor replaced the hyphen with a typographic dash. */
     @Test
     void fencesAreNoEvents() throws IOException {
         String log = TABS.lines()

@@ -4,17 +4,20 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 
-/** Histories from a seed: true ones, made by running the model, and mutated ones. */
+/**
+ * Generates random histories from a seed: linearizable ones, produced by running a register model, and mutations of
+ * them.
+ */
 final class Histories {
-    /** What answers tell beside the value. */
+    /** The metadata that generated responses carry in addition to the value. */
     enum Form {
-        /** Versions and places in the log, as kvctl's own do. */
+        /** Responses carry versions and Raft log positions, as kvctl's own do. */
         ALL,
-        /** Versions. */
+        /** Responses carry versions but no log positions. */
         VERSIONS,
-        /** Nothing; a cas expects a version now and then. */
+        /** Responses carry no metadata, and CAS operations expect a version. */
         PLAIN,
-        /** Nothing; a cas expects a value, as in Jepsen's register. */
+        /** Responses carry no metadata, and CAS operations expect a value, as in Jepsen's register. */
         FOREIGN
     }
 
@@ -22,14 +25,19 @@ final class Histories {
     private final int valueCount;
     private final Form form;
 
-    /** @param valueCount few: values repeat; 0: every value is written once */
+    /**
+     * Creates a history generator.
+     *
+     * @param valueCount the number of distinct values to write, so that a small number makes values repeat; 0 makes
+     *     every value unique
+     */
     Histories(long seed, int valueCount, Form form) {
         this.random = new SplittableRandom(seed);
         this.valueCount = valueCount;
         this.form = form;
     }
 
-    /** A history that really happened: each operation takes effect at its place, 100 ns after the one before. */
+    /** Generates a history that is linearizable by construction: the operations take effect in order, 100 ns apart. */
     List<Operation> good(String key, int count, int spreadNs, int unknownPercent) {
         List<Operation> history = new ArrayList<>();
         String value = null;
@@ -91,7 +99,10 @@ final class Histories {
         };
     }
 
-    /** The history with one answer changed, or the times of two operations exchanged; it may still be true. */
+    /**
+     * Returns a copy of the history with one response changed or the times of two operations swapped. The result may
+     * still be linearizable.
+     */
     List<Operation> mutated(List<Operation> history) {
         List<Operation> copy = new ArrayList<>(history);
         int i = random.nextInt(copy.size());
