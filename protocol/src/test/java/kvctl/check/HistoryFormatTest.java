@@ -14,6 +14,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
+/** Tests reading and writing histories in EDN and JSON, including the errors for malformed input. */
 class HistoryFormatTest {
     private static History read(String text) throws IOException {
         return HistoryFormat.read(new StringReader(text));
@@ -25,7 +26,7 @@ class HistoryFormatTest {
         return out.toString();
     }
 
-    /** As Maelstrom's lin-kv workload and Jepsen's etcd suite leave it. */
+    /** Uses the format that Maelstrom's lin-kv workload and Jepsen's etcd suite produce. */
     @Test
     void aJepsenHistoryOfSeveralKeysIsRead() throws IOException {
         History history = read("""

@@ -10,7 +10,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Anomalies by name, each as kvctl tells it and without versions, and what the verdict says. */
+/**
+ * Tests that well-known consistency anomalies are detected, both with and without versions in the responses, and checks
+ * the contents of the verdict.
+ */
 class LinearizabilityTest {
     private static final long NOT_TOLD = Operation.NOT_TOLD;
 

@@ -9,7 +9,7 @@ import kvctl.client.Result;
 import kvctl.client.Toys;
 import org.junit.jupiter.api.Test;
 
-/** What real clients see of toy nodes in virtual time, given to the checker. */
+/** Records histories of real clients that talk to fake nodes in virtual time, and checks them for linearizability. */
 class RecordedTest {
     @Test
     void whatClientsOfATrueClusterSeeIsLinearizable() {

@@ -14,7 +14,10 @@ import kvctl.check.Histories.Form;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A minute of 2,000 operations a second on 200 keys, some three at a time on each; one core, the times are printed. */
+/**
+ * Tests the checker's performance on one core and prints the timings. The history corresponds to one minute at 2,000
+ * operations per second on 200 keys, with about three concurrent operations per key.
+ */
 @Tag("long")
 class ScaleTest {
     private static final int KEYS = 200;
@@ -77,7 +80,8 @@ class ScaleTest {
                     .append("\tok")
                     .append(put);
         }
-        ThreadMXBean thread = ManagementFactory.getThreadMXBean(); // A busy machine reads no more slowly by this clock.
+        // Measure thread CPU time, which is not affected by other load on the machine.
+        ThreadMXBean thread = ManagementFactory.getThreadMXBean();
         long startNs = thread.getCurrentThreadCpuTime();
         History history = HistoryFormat.read(new StringReader(table.toString()));
         Duration took = Duration.ofNanos(thread.getCurrentThreadCpuTime() - startNs);

@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
+/** Tests that shrinking produces small counterexamples and never introduces a violation. */
 class ShrinkTest {
     private static final Budget BUDGET = Budget.steps(50_000);
 

@@ -8,17 +8,20 @@ import java.util.SplittableRandom;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Answers that no order explains, among so many writes without an answer that a search would try for ever. */
+/**
+ * Tests that impossible responses are detected in histories with so many indeterminate writes that a search would not
+ * finish.
+ */
 class StaleValueCheckerTest {
     private static final long FEW_STEPS = 20_000;
 
-    /** Operations of clients on one key. */
+    /** The kind of writes that the clients perform on the single key. */
     private enum Clients {
-        /** Values are written once. */
+        /** Puts of unique values. */
         PUT,
-        /** As the key-value service of many courses has it. */
+        /** Appends, as in the key-value service of many university courses. */
         APPEND,
-        /** From one small number to another. */
+        /** Puts and CAS operations on a small set of numbers. */
         CAS
     }
 
@@ -44,7 +47,10 @@ class StaleValueCheckerTest {
         }
     }
 
-    /** A store is killed in the middle: a dozen times clients wait for it in vain, and go on as other processes. */
+    /**
+     * Generates the history of a store that crashes partway through. Operations during the outage have unknown
+     * outcomes, and their clients continue as new processes.
+     */
     private static List<Operation> crashed(Clients clients, int seed, boolean forgets) {
         SplittableRandom random = new SplittableRandom(seed);
         List<Operation> history = new ArrayList<>();
@@ -56,7 +62,8 @@ class StaleValueCheckerTest {
             long startNs = nowNs - random.nextInt(300);
             long endNs = nowNs + random.nextInt(300);
             String argument = clients == Clients.CAS ? "" + random.nextInt(5) : i + ";";
-            boolean tells = i == (clients == Clients.APPEND ? 123 : 120); // What is left.
+            // Force a read after the outage, to reveal which data survived.
+            boolean tells = i == (clients == Clients.APPEND ? 123 : 120);
             if (tells || random.nextBoolean()) {
                 Call get = Call.get(i, "k", startNs);
                 history.add(isDown ? get.unknown() : get.read(endNs, value, Operation.NOT_TOLD));

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
-/** What stale reads promise and what they don't, anomaly by anomaly and with histories from seeds. */
+/** Tests what stale reads do and do not guarantee, with individual anomalies and with randomly generated histories. */
 class StalenessTest {
     private static final long MS = 1_000_000;
     private static final long NOT_TOLD = Operation.NOT_TOLD;
@@ -82,7 +82,7 @@ class StalenessTest {
         assertOk(check(0, a, b, lost, read(3, 70, "ab", 2), read(3, 80, null, 0)));
     }
 
-    /** Whose answer did not come may have deleted the key, also if somebody else deletes it again later. */
+    /** A delete with an unknown outcome may have removed the key, even if another client deletes it again later. */
     @Test
     void aMissingKeyMayBeThatOfADeleteWithoutAnAnswer() {
         Operation lost = Call.delete(4, "k", 60 * MS).unknown();
@@ -125,7 +125,10 @@ class StalenessTest {
         assertThat(few.counts().keys()).isEqualTo(1);
     }
 
-    /** One key, five clients, replicas that are up to 300 ms behind; then one read says something older, or a future. */
+    /**
+     * Generates histories of five clients on one key, with replicas that lag by up to 300 ms, then changes one read to
+     * return a value that is too old or not yet written.
+     */
     @Test
     void C10_oneWrongReadOfManyIsFound() {
         for (int seed = 0; seed < 200; seed++) {
@@ -165,7 +168,10 @@ class StalenessTest {
         return history;
     }
 
-    /** The last read is of the first version, or of one that comes after it. */
+    /**
+     * Returns a copy of the history in which either the last read returns the first version, or the first read returns
+     * the last version, which has not been written yet.
+     */
     private static List<Operation> mutated(List<Operation> good, SplittableRandom random) {
         List<Operation> copy = new ArrayList<>(good);
         Operation first = good.get(0);

@@ -16,7 +16,7 @@ import kvctl.protocol.Txn.Condition;
 import kvctl.protocol.Txn.Write;
 import org.junit.jupiter.api.Test;
 
-/** The check of transactions against brute force, and on histories that each show one promise. */
+/** Tests the transaction checker against a brute-force checker, and with histories that each exercise one guarantee. */
 class TxnCheckTest {
     private static final long MS = TxnStore.MS;
     private static final TxnHistory.Clocks EXACT = new TxnHistory.Clocks(0, 0, List.of());

@@ -13,8 +13,9 @@ import kvctl.protocol.Txn.Condition;
 import kvctl.protocol.Txn.Write;
 
 /**
- * A store of two keys that shares no code with the check. It makes histories by running them, and judges small ones by trying
- * every order at every moment. Its clock is exact.
+ * A reference implementation of a transactional store with two keys, which shares no code with the checker. It
+ * generates histories by executing operations, and checks small histories by trying every order of operations and
+ * expirations. Its clock is exact.
  */
 final class TxnStore {
     static final long MS = 1_000_000;
@@ -22,7 +23,11 @@ final class TxnStore {
     private static final List<String> KEYS = List.of("{t}a", "{t}b");
     private static final long ANY = -1;
 
-    /** @param endNs 0: none */
+    /**
+     * The stored state of one key.
+     *
+     * @param expiryNs the expiry time, or 0 if the key has no TTL
+     */
     private record Row(String value, long version, long endNs) {}
 
     private final Map<String, Row> rows;
@@ -33,7 +38,10 @@ final class TxnStore {
         this.version = version;
     }
 
-    /** Operations that take effect 2 ms apart and overlap; one in so many has an unknown outcome, and half of those have no effect. */
+    /**
+     * Generates a history of overlapping operations that take effect 2 ms apart. On average one in {@code oneUnknownIn}
+     * has an unknown outcome, and half of those have no effect.
+     */
     static List<TxnOperation> history(int seed, int count, int oneUnknownIn) {
         Random random = new Random(seed * 7919L);
         TxnStore store = new TxnStore(Map.of(), 0);
@@ -72,7 +80,10 @@ final class TxnStore {
         };
     }
 
-    /** The history with one operation moved in time, or with another answer; it may still be explained. */
+    /**
+     * Returns a copy of the history with one operation shifted in time or given a different response. The result may
+     * still be linearizable.
+     */
     static List<TxnOperation> damaged(int seed, List<TxnOperation> history) {
         Random random = new Random(seed * 104_729L);
         List<TxnOperation> damaged = new ArrayList<>(history);
@@ -146,7 +157,10 @@ final class TxnStore {
         return new TxnStore(Map.of(), 0).explains(telling, Long.MIN_VALUE);
     }
 
-    /** Each step happens as early as it can, and a time to live counts from the call. */
+    /**
+     * Returns whether the remaining operations can be linearized from this state. Each step occurs as early as
+     * possible, and a TTL counts from the invocation.
+     */
     private boolean explains(List<TxnOperation> left, long nowNs) {
         if (left.stream().anyMatch(op -> op.endNs() < nowNs)) {
             return false;
