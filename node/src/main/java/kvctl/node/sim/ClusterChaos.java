@@ -24,11 +24,15 @@ import kvctl.sim.Simulation;
 import kvctl.storage.MemoryDisk;
 
 /**
- * Changes a cluster and cuts its clients off as a {@link ShardSwarm} says, while {@link Chaos} breaks its nodes; puts
- * everything right again at the end.
+ * Injects cluster-level faults into a simulated cluster. It reconfigures the cluster and partitions clients at the
+ * rates given by a {@link ShardSwarm}, while {@link Chaos} injects faults into the nodes. At the end of the run it
+ * removes all faults.
  */
 final class ClusterChaos implements Chaos.Target {
-    /** Groups beyond which one leaves; one more than at the beginning, if that is more. */
+    /**
+     * Number of groups at which a planned join is replaced by a leave. The limit is raised to the initial group count
+     * plus one if that is larger.
+     */
     private static final int GROUPS_MAX = 4;
 
     private static final int CLIENT_CUT_MS = 700;
@@ -36,7 +40,7 @@ final class ClusterChaos implements Chaos.Target {
     private static final int FULL_MAX_US = 3_000_000;
     private static final int USUAL_DISK_US = 300;
 
-    /** From here on a delay of clients is a fault. */
+    /** Smallest mean delay on client connections that counts as an injected fault. */
     private static final int CLIENT_DELAY_MS = 5;
 
     private final KvCluster cluster;
@@ -50,10 +54,14 @@ final class ClusterChaos implements Chaos.Target {
     private final List<TxnHistory.Jump> jumps = new ArrayList<>();
     private int joined;
 
-    /** A configuration that was made, and may not be complete. */
+    /** A configuration change that the controller has committed, but whose shard migrations may still be running. */
     private record Made(Operation change, long number) {}
 
-    /** @param again what to do again; null: draws */
+    /**
+     * Creates the fault injector for a cluster.
+     *
+     * @param replay the recorded fault schedule to replay, or null to generate random faults from the seed
+     */
     ClusterChaos(KvCluster cluster, ShardSwarm swarm, Chaos.Again again) {
         this.cluster = cluster;
         this.simulation = cluster.simulation();
@@ -68,17 +76,17 @@ final class ClusterChaos implements Chaos.Target {
         administrators.add(cluster.client());
     }
 
-    /** Faults injected so far, those of links not counted. */
+    /** Returns the number of faults injected so far, excluding link faults. */
     int count() {
         return chaos.count();
     }
 
-    /** All that was done so far. */
+    /** Returns the schedule of all faults and admin requests issued so far. */
     FaultSchedule timetable() {
         return chaos.timetable();
     }
 
-    /** Gives every node a clock of its own; before they are started. */
+    /** Gives every node its own clock offset and drift. Must be called before the nodes start. */
     void setClocks() {
         chaos.setClocks();
     }
@@ -93,20 +101,21 @@ final class ClusterChaos implements Chaos.Target {
         chaos.every(disks, disks.nextInt(3) == 0 ? swarm.clientCutMs() : 0, () -> fillDisk(disks));
     }
 
-    /** Lets clocks jump ahead in half of the seeds; after {@link #begin}. */
+    /** Starts injecting forward clock jumps, in half of all seeds. Must be called after {@link #start}. */
     void beginJumps() {
         RandomGenerator clocks = simulation.random("jumps");
         chaos.every(clocks, clocks.nextBoolean() ? JUMP_EVERY_MS : 0, () -> jumpClock(clocks));
     }
 
-    /** The jumps so far. */
+    /** Returns the clock jumps injected so far. */
     List<TxnHistory.Jump> jumps() {
         return jumps;
     }
 
     private Fault jumpClock(RandomGenerator dice) {
         int nodeId = dice.nextInt(1, nodeIds().size() + 1);
-        long ms = dice.nextLong(1, ReplicaClock.LONGEST_STEP_MS + 1); // Of a longer jump replicas see no more.
+        // Replicas cap a clock step at this value, so a longer jump would have no further effect.
+        long ms = dice.nextLong(1, ReplicaClock.LONGEST_STEP_MS + 1);
         return Fault.endless(Fault.Kind.CLOCK, "clock of %s jumps %d ms ahead".formatted(name(nodeId), ms), on -> {
             long nowNs = of(on).simulation().nowUs() * 1000;
             ((ClusterChaos) on).jumps.add(new TxnHistory.Jump(nowNs, nowNs, ms));
@@ -130,7 +139,7 @@ final class ClusterChaos implements Chaos.Target {
         cluster.clients().forEach(client -> client.transport().faults(links));
     }
 
-    /** Heals everything: links, disks and processes. */
+    /** Stops injecting faults and heals all links, disks and processes. */
     void end() {
         cluster.healLinks();
         cluster.servers().forEach(server -> server.disk().room(Long.MAX_VALUE));
@@ -139,7 +148,10 @@ final class ClusterChaos implements Chaos.Target {
         underway.end();
     }
 
-    /** Again and again: an older request to pause may still be on its way. */
+    /**
+     * Resumes and unthrottles shard migrations. This repeats periodically, because an earlier pause request may still
+     * be in flight.
+     */
     private void freeMoves() {
         if (!cluster.map().steering().equals(ShardMap.Steering.FREE)) {
             administrators.get(0).kv().steerMovesAsync(false, 0);
@@ -147,7 +159,7 @@ final class ClusterChaos implements Chaos.Target {
         simulation.after(100_000, this::freeMoves);
     }
 
-    // --- configurations ---
+    // --- configuration changes ---
 
     private Fault change() {
         Change change = next();
@@ -174,7 +186,7 @@ final class ClusterChaos implements Chaos.Target {
                 });
     }
 
-    /** A change is over when all its shards have arrived. */
+    /** Reports a configuration change as finished to the coverage tracker once all of its shards have migrated. */
     private void endChanges() {
         ShardMap newest = cluster.map();
         made.removeIf(each -> {
@@ -186,7 +198,7 @@ final class ClusterChaos implements Chaos.Target {
         });
     }
 
-    /** Until it is answered. */
+    /** Counts the operation as in progress, for coverage, until its request completes. */
     private void during(Operation operation, CompletableFuture<?> asked) {
         underway.begins(operation);
         asked.whenComplete((reply, thrown) -> underway.ends(operation));
@@ -268,7 +280,7 @@ final class ClusterChaos implements Chaos.Target {
         return ((ClusterChaos) on).cluster;
     }
 
-    // --- what is broken ---
+    // --- fault injection target ---
 
     @Override
     public List<Integer> nodeIds() {
@@ -285,7 +297,7 @@ final class ClusterChaos implements Chaos.Target {
         return cluster.network();
     }
 
-    /** Of any group. */
+    /** Returns the leader of a randomly chosen group, or 0 if that group has none. */
     @Override
     public int leader(RandomGenerator dice) {
         return cluster.leader(anyGroup(dice).groupId());
@@ -318,7 +330,10 @@ final class ClusterChaos implements Chaos.Target {
         return new Fault(Fault.Kind.ROLLBACK, text, List.of(part));
     }
 
-    /** Data survives only as long as a majority remembers it: one node at a time, and none that is a majority alone. */
+    /**
+     * Returns whether the node's disk may be rolled back without losing committed data. Data survives only while a
+     * majority still has it, so only one node at a time may be recovering, and never the only member of a group.
+     */
     private boolean mayForget(int nodeId) {
         boolean alone = cluster.map().groups().stream()
                 .anyMatch(group -> group.nodeIds().equals(List.of(nodeId)));
@@ -329,7 +344,11 @@ final class ClusterChaos implements Chaos.Target {
         return chaos.names(List.of(nodeId));
     }
 
-    /** A process that is down can't be asked. One that is up may have promises in a group that it does not know of yet. */
+    /**
+     * Returns whether the node may still be recovering from a disk rollback. A stopped node cannot be inspected, so it
+     * is assumed to be. A running node may have hard state for a group that it has not learned about yet, so its
+     * storage is checked too.
+     */
     private boolean mayBeForgetful(SimServer server) {
         return !server.up()
                 || cluster.map().groups().stream()

@@ -14,11 +14,16 @@ import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 
 /**
- * Looks at each node after each of its turns. What a group's state is, is what its most advanced replica has ever applied:
- * a replica that lags behind may say that its group serves a shard which it does not serve any more.
+ * Checks the safety invariants of a simulated cluster by inspecting each node after every event-loop iteration.
+ *
+ * <p>A group's state is defined as the furthest state that any of its replicas has ever applied, because a lagging
+ * replica may report that the group serves a shard that it has already given up.
  */
 final class ClusterChecks {
-    /** Indexes between comparisons: a hash reads the whole state. */
+    /**
+     * Number of log indexes between two comparisons of replica state. Comparing is expensive because the hash reads the
+     * whole state.
+     */
     private static final long HASH_EVERY = 16;
 
     private static final long HASHES_MAX = 4_000;
@@ -42,7 +47,7 @@ final class ClusterChecks {
         }
     }
 
-    /** How far a node was when it was looked at last. */
+    /** The progress of a node at the time of its last inspection. */
     private static final class NodeView {
         final Map<Integer, Long> applied = new HashMap<>();
         int incarnation;
@@ -64,8 +69,11 @@ final class ClusterChecks {
     private Runnable changed = () -> {};
 
     /**
-     * @param hashing compares the replicas' whole states, which costs time where they are large
-     * @param underway is told where shards are on their way
+     * Creates a checker that starts from the initial shard map.
+     *
+     * @param compareHashes whether to compare hashes of the replicas' full states, which is slow when the states are
+     *     large
+     * @param coverage is notified of the migration phase of each shard
      */
     ClusterChecks(ShardMap first, boolean hashing, CoverageTracker underway) {
         this.underway = underway;
@@ -74,7 +82,7 @@ final class ClusterChecks {
         this.hashing = hashing;
     }
 
-    /** Called when the state of a group or the newest map has changed. */
+    /** Sets the listener that is called whenever a group's shard states or the latest shard map change. */
     void onChange(Runnable reaction) {
         changed = reaction;
     }
@@ -83,17 +91,17 @@ final class ClusterChecks {
         return groups.computeIfAbsent(groupId, id -> new GroupView(shardCount));
     }
 
-    /** The newest map that any replica of the controller has applied. */
+    /** Returns the latest shard map that any controller replica has applied. */
     ShardMap newest() {
         return newest;
     }
 
-    /** Configurations made so far, the first one not counted. */
+    /** Returns the number of configurations created so far, excluding the initial one. */
     long configurations() {
         return configurations;
     }
 
-    /** Shards that have arrived so far. */
+    /** Returns the number of shard migrations completed so far. */
     long finishedMoves() {
         return finishedMoves;
     }
@@ -105,7 +113,8 @@ final class ClusterChecks {
             view.incarnation = server.incarnation();
             view.applied.clear();
         }
-        if (view.forgot != server.forgot()) { // Its disk has lost what it promised: it may know an older map.
+        if (view.forgot != server.forgot()) {
+            // The node's disk was rolled back or replaced, so it may legitimately have an older shard map.
             view.forgot = server.forgot();
             view.number = 0;
             view.revision = 0;
@@ -190,7 +199,7 @@ final class ClusterChecks {
                 });
     }
 
-    /** Nothing of the configurations before may be under way when one begins. */
+    /** Checks that all migrations of earlier configurations have finished when a new configuration starts. */
     private void checkAllInPlace(ShardMap map) {
         for (int shard = 0; shard < shardCount; shard++) {
             int owner = map.shardGroups()[shard];
@@ -224,7 +233,7 @@ final class ClusterChecks {
                 applied);
     }
 
-    /** The rows of a shard that a scan of this replica finds; 0 if it is not served there. */
+    /** Counts the rows of a shard by scanning the given replica. Returns 0 if the replica does not serve the shard. */
     static long rows(KvMachine machine, int shardId) {
         long rows = 0;
         byte[] from = new byte[0];

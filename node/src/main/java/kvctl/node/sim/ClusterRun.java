@@ -11,12 +11,18 @@ import kvctl.sim.Outcome;
 import kvctl.sim.Simulation;
 
 /**
- * One seed of a whole cluster from beginning to end: first chaos with configurations that come and go under clients, and
- * nothing may break; then everything heals, and moves must end, replicas become equal, all clients be answered and their
- * history be explained. The same seed is the same run, so a failing one is run again with a recorded trace.
+ * Runs the whole-cluster simulation for one seed, in two phases. In the first, faults and configuration changes are
+ * injected while clients send requests, and no invariant may be violated. In the second, all faults are removed:
+ * migrations must finish, replicas must converge, every client must get a response, and the history must be
+ * linearizable.
+ *
+ * <p>A seed fully determines the run, so a failing seed is run a second time to record its trace.
  */
 public final class ClusterRun {
-    /** After healing; a client may wait for its time limit, a node for its next question for the map. */
+    /**
+     * Time allowed for convergence after all faults are removed. A client may first have to wait for its request
+     * timeout, and a node for its next poll of the shard map.
+     */
     private static final long CONVERGE_MS = 30_000;
 
     private static final int REPORT_ROWS = 120;
@@ -27,19 +33,20 @@ public final class ClusterRun {
     private final KvCluster cluster;
     private final Load load;
 
-    /** Takes the place of the load's clients; null in a run without transactions. */
+    /** The transactional workload, which runs instead of the plain one. Null in a run without transactions. */
     private final TxnLoad txns;
 
     private final ClusterChaos chaos;
 
     /**
-     * What is run.
+     * The parameters of one simulation run.
      *
-     * @param txn the clients make transactions, let keys end and watch, and clocks jump
-     * @param only numbers of the faults that are done, by the seed's {@link FaultSchedule}; null: all that the seed draws
+     * @param txn whether the clients use transactions, TTLs and watches, and clock jumps are injected
+     * @param faultNumbers the faults to inject, by their numbers in the seed's {@link FaultSchedule}, or null for all
+     *     of them
      */
     public record Options(long seed, ClusterSize shape, boolean txn, Set<Integer> only) {
-        /** A seed with all its faults. */
+        /** Returns options that run the seed with all of its faults and without transactions. */
         public static Options of(long seed, ClusterSize shape) {
             return new Options(seed, shape, false, null);
         }
@@ -52,7 +59,7 @@ public final class ClusterRun {
             return new Options(seed, shape, txn, Set.copyOf(numbers));
         }
 
-        /** The command that runs it again, without the seed's number. */
+        /** Returns the command line that replays this run. The caller appends the seed number. */
         String again() {
             String faults = only == null
                     ? ""
@@ -68,7 +75,11 @@ public final class ClusterRun {
         }
     }
 
-    /** @param again what to do again; null: draws */
+    /**
+     * Sets up the cluster, the workload and the fault injector for a run.
+     *
+     * @param replay the recorded fault schedule to replay, or null to generate random faults from the seed
+     */
     private ClusterRun(Options options, FaultSchedule again) {
         this.options = options;
         this.simulation = new Simulation(options.seed());
@@ -85,7 +96,10 @@ public final class ClusterRun {
         return new ClusterRun(options, options.only() == null ? null : timetable(options));
     }
 
-    /** All that a seed does, up to where it breaks if it does. */
+    /**
+     * Runs the seed with all of its faults and returns their schedule. If the seed fails, the schedule ends at the
+     * failure.
+     */
     public static FaultSchedule timetable(Options options) {
         ClusterRun all =
                 new ClusterRun(Options.of(options.seed(), options.shape()).withTxn(options.txn()), null);
@@ -93,12 +107,18 @@ public final class ClusterRun {
         return all.chaos.timetable();
     }
 
-    /** Runs a seed, and draws the cluster's size too; the trace's end is kept if it fails. */
+    /**
+     * Runs a seed with a cluster size that the seed chooses. If the run fails, the outcome includes the end of the
+     * trace.
+     */
     public static Outcome run(long seed) {
         return run(Options.of(seed, ClusterSize.DRAWN), new Coverage());
     }
 
-    /** Runs a seed and counts what met what; the trace's end is kept if it fails. */
+    /**
+     * Runs a seed and adds the pairs of operation and fault that overlapped to {@code coverage}. If the run fails, the
+     * outcome includes the end of the trace.
+     */
     public static Outcome run(Options options, Coverage coverage) {
         ClusterRun run = of(options);
         Outcome outcome = run.run(0);
@@ -106,12 +126,15 @@ public final class ClusterRun {
         return outcome.broken() == null ? outcome : recorded(options, REPORT_ROWS);
     }
 
-    /** Runs a seed and keeps the last {@code rows} rows of its trace. */
+    /** Runs a seed and returns an outcome that includes the last {@code rows} rows of its trace. */
     public static Outcome recorded(Options options, int rows) {
         return of(options).run(rows);
     }
 
-    /** Does again what is left of a timetable of the same seed and shape. */
+    /**
+     * Replays the faults that {@code options} selects from a schedule that was recorded with the same seed and cluster
+     * size.
+     */
     static Outcome again(Options options, FaultSchedule timetable) {
         return new ClusterRun(options, timetable).run(0);
     }

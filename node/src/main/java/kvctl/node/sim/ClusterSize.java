@@ -1,23 +1,24 @@
 package kvctl.node.sim;
 
 /**
- * The size of a simulated cluster at its beginning, as far as somebody asks for it; what is 0 is drawn by the seed.
+ * The requested initial size of a simulated cluster. A value of 0 means that the seed chooses it.
  *
- * @param nodes {@value #NODES_MIN} to {@value #NODES_MAX}
- * @param groups {@value #GROUPS_MIN} to {@value #GROUPS_MAX}; later groups join and leave
+ * @param nodes number of nodes, from {@value #MIN_NODES} to {@value #MAX_NODES}
+ * @param groups initial number of groups, from {@value #MIN_GROUPS} to {@value #MAX_GROUPS}; groups join and leave
+ *     during the run
  */
 public record ClusterSize(int nodes, int groups) {
-    /** Each group has three replicas. */
+    /** The smallest number of nodes. Each group needs three replicas. */
     public static final int NODES_MIN = 3;
 
     public static final int NODES_MAX = 9;
     public static final int GROUPS_MIN = 1;
     public static final int GROUPS_MAX = 8;
 
-    /** All is drawn. */
+    /** Lets the seed choose both the number of nodes and the number of groups. */
     public static final ClusterSize DRAWN = new ClusterSize(0, 0);
 
-    /** The options of {@code kvctl simulate} that ask for it, each with a blank behind it. */
+    /** Returns the {@code kvctl simulate} options that request this size, each followed by a space. */
     public String options() {
         return (nodes == 0 ? "" : "--nodes " + nodes + " ") + (groups == 0 ? "" : "--groups " + groups + " ");
     }

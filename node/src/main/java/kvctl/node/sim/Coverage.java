@@ -5,37 +5,43 @@ import java.util.List;
 import kvctl.sim.Fault;
 
 /**
- * In how many runs which operation was under way while which fault was in force. Adding runs up is all that it does: a run
- * is the same whether it is counted or not. One thread at a time.
+ * The fault coverage matrix of the simulator. For each pair of operation and fault kind, it counts the runs in which
+ * the operation was in progress while the fault was active. It only aggregates finished runs and never influences one.
+ * Not thread-safe.
  */
 public final class Coverage {
-    /** What a cluster does. */
+    /** A kind of cluster activity whose overlap with faults is counted. */
     public enum Operation {
-        /** Requests of clients. */
+        /** A client get. This and the next four constants are the client requests. */
         GET("get"),
         PUT("put"),
         APPEND("append"),
         DELETE("delete"),
         CAS("cas"),
-        /** From when it is asked for until its last shard has arrived, or it is refused. */
+        /**
+         * A group join. Like a leave or a move, it lasts from the request until its last shard has migrated or the
+         * request is rejected.
+         */
         JOIN("join"),
         LEAVE("leave"),
         MOVE("move"),
-        /** Moves are to pause, resume or go slower. */
+        /** A request to pause, resume or throttle shard migrations. */
         STEER("steer"),
-        /** A leader is asked to hand over. */
+        /** A leadership transfer request. */
         TRANSFER("transfer"),
-        /** A candidate asks for votes. */
+        /** A leader election: a candidate requests votes. */
         ELECTION("elect"),
-        /** A leader sends a piece of a snapshot. */
+        /** A snapshot transfer: a leader sends a snapshot chunk. */
         SNAPSHOT("snapshot"),
-        /** A shard on its way is still served where it was. */
+        /** The copy phase of a shard migration, during which the source group still serves the shard. */
         COPY("copy"),
-        /** A shard on its way is served by nobody. */
+        /** The frozen phase of a shard migration, during which no group serves the shard. */
         FREEZE("freeze"),
-        /** A group takes in the pieces of a shard. */
+        /** The target group of a migration is installing the shard's chunks. */
         INSTALL("install"),
-        /** The rows of a shard that has arrived elsewhere are still to be deleted. */
+        /**
+         * The cleanup phase of a shard migration: the source group has yet to delete the rows of the migrated shard.
+         */
         CLEAR("clear");
 
         private final String word;
@@ -44,13 +50,13 @@ public final class Coverage {
             this.word = word;
         }
 
-        /** Its name on the command line. */
+        /** Returns the name of this operation in command-line output. */
         public String word() {
             return word;
         }
     }
 
-    /** All kinds that are faults, in order. */
+    /** All fault kinds in declaration order, except the kind that stands for admin requests. */
     public static final List<Fault.Kind> FAULTS = Arrays.stream(Fault.Kind.values())
             .filter(kind -> kind != Fault.Kind.ASKED)
             .toList();
@@ -67,22 +73,22 @@ public final class Coverage {
         }
     }
 
-    /** Runs that were counted. */
+    /** Returns the number of runs that were added. */
     public long runs() {
         return runs;
     }
 
-    /** Runs in which the operation was under way while the fault was in force. */
+    /** Returns the number of runs in which the operation was in progress while the fault was active. */
     public long runs(Operation operation, Fault.Kind fault) {
         return seeds[operation.ordinal()][fault.ordinal()];
     }
 
-    /** Pairs that there are. */
+    /** Returns the total number of pairs of operation and fault kind. */
     public static int pairs() {
         return Operation.values().length * FAULTS.size();
     }
 
-    /** Pairs that have met in one run at least. */
+    /** Returns the number of pairs of operation and fault kind that overlapped in at least one run. */
     public int covered() {
         int covered = 0;
         for (long[] row : seeds) {

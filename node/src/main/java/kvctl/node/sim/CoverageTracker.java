@@ -7,16 +7,19 @@ import kvctl.raft.Message;
 import kvctl.sim.Chaos;
 import kvctl.sim.Fault;
 
-/** What is under way and what is in force in one run now, and which of these have met so far. */
+/**
+ * Tracks which operations are in progress and which faults are active during one simulation run, and records every pair
+ * that has overlapped so far.
+ */
 final class CoverageTracker implements Chaos.Watcher {
     private final int[] operations = new int[Operation.values().length];
     private final int[] faults = new int[Fault.Kind.values().length];
     private final Map<Long, Operation> shards = new HashMap<>();
 
-    /** A bit for each kind that is in force. */
+    /** Bit set of the fault kinds that are currently active, indexed by ordinal. */
     private long inForce;
 
-    /** By operation: a bit for each kind that it has met. */
+    /** For each operation, the bit set of fault kinds that it has overlapped with. */
     private final long[] met = new long[Operation.values().length];
 
     private boolean over;
@@ -27,7 +30,7 @@ final class CoverageTracker implements Chaos.Watcher {
         return votesAsked;
     }
 
-    /** Pieces of snapshots that were sent so far. */
+    /** Returns the number of snapshot chunks sent so far. */
     long snapshots() {
         return snapshots;
     }
@@ -36,7 +39,10 @@ final class CoverageTracker implements Chaos.Watcher {
         return (met[operation.ordinal()] >> fault.ordinal() & 1) != 0;
     }
 
-    /** Of a disk that has forgotten promises the replicas know when that is over: see {@link #forgot}. */
+    /**
+     * Marks a fault kind as active. A disk rollback is ignored here, because it lasts until the replicas have
+     * recovered; see {@link #rollbackStarted}.
+     */
     @Override
     public void begins(Fault.Kind kind) {
         if (kind != Fault.Kind.ROLLBACK) {
@@ -51,17 +57,17 @@ final class CoverageTracker implements Chaos.Watcher {
         }
     }
 
-    /** A disk came back older than it had promised. */
+    /** Records that a node's disk was rolled back and has lost writes that the node had acknowledged. */
     void forgot() {
         add(Fault.Kind.ROLLBACK);
     }
 
-    /** No replica on it is forgetful any more. */
+    /** Records that all replicas on a rolled-back disk have recovered. */
     void recovered() {
         remove(Fault.Kind.ROLLBACK);
     }
 
-    /** Everything heals; from here on nothing is counted any more. */
+    /** Stops tracking when all faults are removed. No further overlaps are recorded after this call. */
     void end() {
         over = true;
         inForce = 0;
@@ -95,7 +101,10 @@ final class CoverageTracker implements Chaos.Watcher {
         operations[operation.ordinal()]--;
     }
 
-    /** Something that takes no time. */
+    /**
+     * Records that the operation overlaps with all currently active faults. Instantaneous operations call only this
+     * method.
+     */
     private void sees(Operation operation) {
         met[operation.ordinal()] |= inForce;
     }
@@ -110,7 +119,11 @@ final class CoverageTracker implements Chaos.Watcher {
         }
     }
 
-    /** @param operation what happens to a group's shard from now on; null: nothing */
+    /**
+     * Records that a shard has entered a new migration phase in a group.
+     *
+     * @param operation the new phase, or null if the shard is not migrating in this group
+     */
     void shard(int groupId, int shardId, Operation operation) {
         long key = (long) groupId << 32 | shardId;
         Operation before = operation == null ? shards.remove(key) : shards.put(key, operation);

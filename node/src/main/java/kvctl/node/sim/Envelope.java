@@ -16,10 +16,10 @@ import kvctl.sim.SimNetwork;
 import kvctl.sim.Trace;
 
 /**
- * A message or a note between two nodes, as the bytes of the real wire.
+ * A Raft message or control message in transit between two simulated nodes, encoded in the real wire format.
  *
- * @param groupId of a message; -1: it is a note
- * @param what for people
+ * @param groupId the group of a Raft message, or -1 for a control message
+ * @param payload the original message, used only for traces and error messages
  */
 record Envelope(int groupId, byte[] bytes, Object what) implements SimNetwork.Packet {
     private static final int TEXT_CHARS = 160;
@@ -66,7 +66,10 @@ record Envelope(int groupId, byte[] bytes, Object what) implements SimNetwork.Pa
                 !isRead(frame), Rule.NODE_INVARIANT, "nobody notices that bit %d of %s was flipped", bit, what);
     }
 
-    /** A frame that has become longer than what is there waits for the rest until its time is over. */
+    /**
+     * Returns whether the receiver would accept the frame. If a corrupt length exceeds the available bytes, the
+     * receiver waits for the rest until it times out, so the frame is not accepted.
+     */
     private static boolean isRead(byte[] frame) {
         try {
             int length = Frames.bodyLength(frame, 0, Limits.FRAME_MAX_BYTES);

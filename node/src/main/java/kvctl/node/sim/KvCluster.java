@@ -30,14 +30,17 @@ import kvctl.sim.SimNetwork;
 import kvctl.sim.Simulation;
 
 /**
- * All nodes of a topology on one virtual clock, under {@link ClusterChecks}, with as many real clients as are asked for.
- * Verbs act at the current instant; time passes only in {@link #runFor}, {@link #until} and the {@code await} verbs, which
- * throw a {@link RuleViolation} as soon as a rule is broken.
+ * A simulated cluster: all nodes of a topology and any number of real clients, running on one virtual clock and
+ * monitored by a {@link ClusterInvariantChecker}.
+ *
+ * <p>Most methods take effect at the current virtual instant. Time advances only in {@link #runFor}, {@link #runUntil}
+ * and the methods that wait, such as {@code await}. These throw a {@link RuleViolationException} as soon as a rule is
+ * violated.
  */
 public final class KvCluster {
     private static final long CLIENT_TIMEOUT_MS = 4_000;
 
-    /** A client and its place in the network. */
+    /** A real {@link KvClient} together with the simulated transport that connects it to the nodes. */
     public static final class Client {
         private final int clientId;
         private final SimTransport transport;
@@ -76,12 +79,20 @@ public final class KvCluster {
     private Consumer<? super SimServer> onDiskFailure;
     private long clientTimeoutMs = CLIENT_TIMEOUT_MS;
 
-    /** @param hashing compares replicas after each turn, byte by byte; costs time where states are large */
+    /**
+     * Creates a cluster with the default migration limits. The nodes are not started.
+     *
+     * @param compareHashes whether to compare hashes of the replicas' full states while the cluster runs, which is slow
+     *     when the states are large
+     */
     public KvCluster(Simulation simulation, Topology topology, boolean hashing) {
         this(simulation, topology, MigrationLimits.DEFAULT, hashing);
     }
 
-    /** As the other one, with moves cut in another way. */
+    /**
+     * Creates a cluster with custom migration limits, which control how shard migrations are split into steps. The
+     * nodes are not started.
+     */
     public KvCluster(Simulation simulation, Topology topology, MigrationLimits pace, boolean hashing) {
         this.simulation = simulation;
         this.topology = topology;
@@ -94,12 +105,16 @@ public final class KvCluster {
             servers.put(node.id(), server);
             byAddress.put(node.address(), server);
         }
-        // Nodes dial each other when they first start: each knows all others from then on.
+        // Real nodes connect to each other when they first start, so every node knows all of its peers from the
+        // beginning.
         servers.values().forEach(one -> servers.values().forEach(one::talksTo));
         this.admin = client();
     }
 
-    /** Nodes that are added are not simulated: nobody is there. */
+    /**
+     * Sends a packet over the simulated network. Nodes that were added to the cluster later are not simulated, so
+     * packets to them are dropped.
+     */
     private void send(int from, int to, Envelope envelope) {
         if (servers.containsKey(to)) {
             network.send(from, to, envelope);
@@ -155,7 +170,7 @@ public final class KvCluster {
         }
     }
 
-    // --- parts ---
+    // --- components ---
 
     public Simulation simulation() {
         return simulation;
@@ -189,23 +204,28 @@ public final class KvCluster {
         return IntStream.rangeClosed(1, servers.size()).boxed().toList();
     }
 
-    /** All clients, the administrator's first. */
+    /** Returns all clients, starting with the admin client. */
     List<Client> clients() {
         return clients;
     }
 
-    /** Patience of the clients made from now on. */
+    /** Sets the request timeout of clients that are created after this call. */
     public KvCluster clientTimeout(long ms) {
         clientTimeoutMs = ms;
         return this;
     }
 
-    /** A new client that knows all nodes. */
+    /** Creates a client that has the addresses of all nodes. */
     public Client client() {
         return clientAt(0);
     }
 
-    /** @param place node beside which it counts as being, so that faults made there are its own, too; 0: none */
+    /**
+     * Creates a client that is co-located with a node, so that network faults injected at that node affect the client
+     * too.
+     *
+     * @param nodeId the node that the client is co-located with, or 0 for none
+     */
     public Client clientAt(int place) {
         int clientId = clients.size();
         SimTransport transport = new SimTransport(simulation, clientId, byAddress::get);
@@ -221,21 +241,24 @@ public final class KvCluster {
         return client;
     }
 
-    /** A new client whose requests may be under way in a quiet cluster. */
+    /** Creates a client for watches. Its in-flight requests do not prevent the cluster from counting as quiescent. */
     Client watchingClient() {
         Client client = client();
         client.watches = true;
         return client;
     }
 
-    /** The reaction to a process that ended by an injected fault of its disk; else it is started again at once. */
+    /**
+     * Sets the handler that is called when an injected disk fault has crashed a node. By default the node is restarted
+     * immediately.
+     */
     void onDiskFailure(Consumer<? super SimServer> reaction) {
         onDiskFailure = reaction;
     }
 
     /**
-     * Makes the nodes such as commands expect: they obey requests about faults, their replicas have the clock of a real node, and one
-     * whose disk fails stays down. Before they start.
+     * Makes the nodes behave as CLI commands expect: they accept fault injection requests, their replicas use the same
+     * clock as on a real node, and a node whose disk fails stays down. Must be called before the nodes start.
      */
     public KvCluster obeyCommands() {
         servers.values().forEach(SimServer::obeyCommands);
@@ -243,7 +266,7 @@ public final class KvCluster {
         return this;
     }
 
-    /** Keeps the trace as text. */
+    /** Enables recording of the simulation trace as text. */
     public KvCluster recordTrace() {
         simulation.trace().record(servers.size(), this::stateOf);
         return this;
@@ -263,7 +286,7 @@ public final class KvCluster {
         return text.toString();
     }
 
-    // --- verbs on processes ---
+    // --- process control ---
 
     public KvCluster startAll() {
         servers.values().stream().filter(server -> !server.up()).forEach(SimServer::start);
@@ -282,9 +305,9 @@ public final class KvCluster {
         }
     }
 
-    // --- verbs on links ---
+    // --- network control ---
 
-    /** Nothing is cut and nothing is lost any more, between nodes and towards clients. */
+    /** Removes all partitions and link faults, both between nodes and between clients and nodes. */
     void healLinks() {
         network.faults(LinkFaults.NONE);
         network.healAll();
@@ -300,25 +323,28 @@ public final class KvCluster {
         simulation.runFor(ms * 1000);
     }
 
-    /** Lets time pass until {@code goal} holds; returns whether it came to hold within {@code limitMs}. */
+    /** Advances virtual time until {@code goal} holds, and returns whether it did so within {@code limitMs}. */
     public boolean until(BooleanSupplier goal, long limitMs) {
         return simulation.runUntil(goal, limitMs * 1000);
     }
 
-    /** As {@link #until}, but it must come to hold. */
+    /**
+     * Advances virtual time until {@code goal} holds, and throws a {@link RuleViolationException} if that takes longer
+     * than {@code limitMs}.
+     */
     public void await(String what, BooleanSupplier goal, long limitMs) {
         RuleViolation.unless(until(goal, limitMs), Rule.CONVERGENCE, "no %s within %d ms: %s", what, limitMs, this);
     }
 
-    /** Waits for a future of a client; its failure is thrown. */
+    /** Advances virtual time until a client's future completes, then returns its result or throws its failure. */
     public <T> T await(CompletableFuture<T> future, long limitMs) {
         await("answer", future::isDone, limitMs);
         return future.join();
     }
 
-    // --- what is going on ---
+    // --- state inspection ---
 
-    /** The leader of a group with the highest term among running nodes, 0 if there is none. */
+    /** Returns the id of the running node that leads the group in the highest term, or 0 if there is no leader. */
     public int leader(int groupId) {
         int leader = 0;
         long term = -1;
@@ -334,7 +360,10 @@ public final class KvCluster {
         return leader;
     }
 
-    /** The replica that has applied most of a shard's writes, among those that are up and serve it; null if there is none. */
+    /**
+     * Returns the replica with the highest version of the shard among those that are up and serve it, or null if there
+     * is none.
+     */
     KvMachine newest(int shard) {
         KvMachine newest = null;
         for (SimServer server : servers.values()) {
@@ -351,20 +380,20 @@ public final class KvCluster {
         return newest;
     }
 
-    /** The newest map that any replica of the controller has applied. */
+    /** Returns the latest shard map that any controller replica has applied. */
     public ShardMap map() {
         return checks.newest();
     }
 
-    /** Id of the group with that name in the newest map; 0 if there is none. */
+    /** Returns the id of the named group in the latest shard map, or 0 if there is no such group. */
     public int groupId(String name) {
         ShardMap.Group group = map().group(name);
         return group == null ? 0 : group.groupId();
     }
 
-    // --- configurations ---
+    // --- configuration changes ---
 
-    /** Asks once for the next configuration. */
+    /** Submits a configuration change once, without retrying it. */
     public CompletableFuture<Response.Reconfigured> change(Change change) {
         return admin.kv().reconfigureAsync(change, 0, false);
     }
@@ -377,7 +406,10 @@ public final class KvCluster {
         return new Change.Leave(List.of(names));
     }
 
-    /** Asks until the configuration is made; its moves may be under way on return. */
+    /**
+     * Retries a configuration change until the controller has committed it. Its shard migrations may still be running
+     * when this method returns.
+     */
     public Response.Reconfigured reconfigure(Change change, long limitMs) {
         long endUs = simulation.nowUs() + limitMs * 1000;
         while (true) {
@@ -394,12 +426,12 @@ public final class KvCluster {
         }
     }
 
-    /** Waits until the newest configuration is complete. */
+    /** Waits until all shard migrations of the latest configuration have finished. */
     public void awaitComplete(long limitMs) {
         await("complete configuration", () -> map().moves() == 0, limitMs);
     }
 
-    /** Waits until all groups have the members that they are to have. */
+    /** Waits until every group has its desired members. */
     public void awaitMembers(long limitMs) {
         await(
                 "members",
@@ -410,17 +442,24 @@ public final class KvCluster {
                 limitMs);
     }
 
-    // --- the end ---
+    // --- final checks ---
 
-    /** Waits until nothing is under way any more and all replicas are equal, then checks what is left. */
+    /**
+     * Waits until no requests or migrations are in progress and all replicas are identical, then checks shard ownership
+     * and key counts.
+     */
     public void awaitQuiet(long limitMs) {
         awaitSettled(limitMs);
-        hashed.clear(); // A state that has changed without an entry shows only when it is read again.
+        // Forces rehashing, because a state that changed without a log entry is detected only by reading it again.
+        hashed.clear();
         map().groups().forEach(this::equal);
         checkKeys();
     }
 
-    /** The same without the checks, which count on it that no key is about to end. */
+    /**
+     * Waits until the cluster is quiescent, like {@link #awaitQuiescenceAndVerify}, but skips the final checks, which
+     * assume that no key is about to expire.
+     */
     void awaitSettled(long limitMs) {
         await("quiet", this::quiet, limitMs);
     }
@@ -491,7 +530,10 @@ public final class KvCluster {
         return true;
     }
 
-    /** Every shard is where the map says, nowhere else, and counts as many keys as it has. */
+    /**
+     * Checks that every shard is served only by the group that the shard map names, and that its key counter matches
+     * the rows it has.
+     */
     private void checkKeys() {
         ShardMap map = map();
         for (ShardMap.Group group : map.dataGroups()) {
@@ -519,10 +561,13 @@ public final class KvCluster {
         }
     }
 
-    /** The hash of a replica, and the moment that it is of. */
+    /** A cached hash of a replica's state, with the counters that identify the moment at which it was computed. */
     private record Hashed(int incarnation, long applied, long steps, long hash) {}
 
-    /** Hashing reads the whole state. That is written only where entries are applied, or replaced, which is a step. */
+    /**
+     * Returns the hash of a replica's state, cached because hashing reads the whole state. The state changes only when
+     * entries are applied or when it is replaced, which increments the migration step counter.
+     */
     private long stateHash(SimServer server, int groupId, long applied) {
         KvMachine machine = server.core().machine(groupId);
         long key = (long) server.nodeId() << 32 | groupId;
@@ -537,7 +582,7 @@ public final class KvCluster {
         return known.hash;
     }
 
-    /** Bytes of all disks. */
+    /** Returns the total number of bytes stored by all nodes that are up. */
     public long diskBytes() {
         return servers.values().stream()
                 .filter(SimServer::up)

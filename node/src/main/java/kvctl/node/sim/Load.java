@@ -20,21 +20,23 @@ import kvctl.client.Result;
 import kvctl.sim.Simulation;
 
 /**
- * Clients that do one thing after the other, and write down what they do and see. Keys {@code a0..} are only appended to
- * and read; on keys {@code k0..} everything is done.
+ * The key-value workload of a simulation. Each client sends one request at a time, and all requests and responses are
+ * recorded for the linearizability check. Keys {@code a0..} are only appended to and read; keys {@code k0..} receive
+ * gets, puts, deletes and compare-and-sets.
  */
 public final class Load {
     private static final long SEARCH_STEPS = 3_000_000;
     private static final int UNKNOWN_PER_KEY = 4;
 
     /**
-     * What the clients do.
+     * The parameters of the workload.
      *
      * @param clients number of clients
-     * @param keys of each kind
-     * @param thinkMs mean time between an answer and the next request; 0: none
-     * @param getShare share of reads
-     * @param anyShare share of puts, deletes and compare-and-sets, on the other kind of keys
+     * @param keys number of keys of each kind ({@code a0..} and {@code k0..})
+     * @param thinkMs mean think time between a response and the next request, or 0 for none
+     * @param getShare fraction of requests that are reads
+     * @param anyShare fraction of requests that are puts, deletes or compare-and-sets on the keys {@code k0..}; the
+     *     remaining requests are appends
      */
     public record Options(int clients, int keys, long thinkMs, double getShare, double anyShare) {
         public static final Options SOME = new Options(3, 8, 20, 0.4, 0.2);
@@ -44,7 +46,7 @@ public final class Load {
     private final Options options;
     private final RandomGenerator dice;
     private final Recorder recorder;
-    /** Null: all reads go by the client's library. */
+    /** Sends reads directly to individual nodes. Null if all reads go through the client library. */
     private NodeReads nodeReads;
 
     private final List<KvCluster.Client> clients = new ArrayList<>();
@@ -67,28 +69,28 @@ public final class Load {
         }
     }
 
-    /** Half of the clients' reads ask a node of their choice. */
+    /** Makes the clients send half of their reads directly to a randomly chosen node. */
     Load readingAtNodes(boolean leases) {
         nodeReads = new NodeReads(cluster, leases);
         return this;
     }
 
-    /** Reads that a node of their choice has answered. */
+    /** Returns the number of direct reads that a node has served. */
     int atNodes() {
         return nodeReads == null ? 0 : nodeReads.answers();
     }
 
-    /** Requests answered with a result. */
+    /** Returns the number of requests that completed with a result. */
     public long done() {
         return done;
     }
 
-    /** Requests with an unknown outcome. */
+    /** Returns the number of requests whose outcome is unknown. */
     public long unknown() {
         return unknown;
     }
 
-    /** Requests that definitely failed. */
+    /** Returns the number of requests that definitely failed. */
     public long failed() {
         return failed;
     }
@@ -101,7 +103,10 @@ public final class Load {
         return text.getBytes(StandardCharsets.ISO_8859_1);
     }
 
-    /** Puts {@code count} keys {@code f0..} with so many bytes each, and waits for it. */
+    /**
+     * Writes {@code count} keys {@code f0..} with values of {@code valueBytes} bytes, and waits until all writes have
+     * completed.
+     */
     public Load fill(int count, int valueBytes) {
         int[] left = {count};
         for (int i = 0; i < count; i++) {
@@ -112,19 +117,19 @@ public final class Load {
         return this;
     }
 
-    /** Lets every client begin. */
+    /** Starts the request loop of every client. */
     public Load start() {
         round++;
         clients.forEach(client -> goOn(client, ++processes, round));
         return this;
     }
 
-    /** No new requests; those under way go on. */
+    /** Stops sending new requests. Requests in flight still complete. */
     public void stop() {
         round++;
     }
 
-    /** True if nobody waits for an answer. */
+    /** Returns true if no client has a request in flight. */
     public boolean isIdle() {
         return clients.stream().allMatch(client -> client.kv().inFlight() == 0);
     }
@@ -171,13 +176,16 @@ public final class Load {
         });
     }
 
-    /** After some unknown writes another key is used in its place: each of them can double the search. */
+    /**
+     * Returns the key to use in place of {@code key}. A key is retired after a few writes with an unknown outcome,
+     * because each of them can double the linearizability checker's search space.
+     */
     private String current(String key) {
         int generation = unknowns.getOrDefault(key, 0) / UNKNOWN_PER_KEY;
         return generation == 0 ? key : key + "." + generation;
     }
 
-    /** Elements of a client count up. */
+    /** Returns a unique element to append, made of the client id and an increasing sequence number. */
     private String token(int clientId) {
         return clientId + "." + ++tokens + ";";
     }
@@ -204,7 +212,7 @@ public final class Load {
         };
     }
 
-    /** True if the outcome is unknown. */
+    /** Counts the outcome of a request, and returns true if the outcome is unknown. */
     private boolean count(Throwable thrown) {
         boolean isUnknown = thrown != null && KvClient.failure(thrown).outcome() == KvException.Outcome.UNKNOWN;
         done += thrown == null ? 1 : 0;
@@ -213,24 +221,26 @@ public final class Load {
         return isUnknown;
     }
 
-    // --- single requests, recorded ---
+    // --- single recorded requests ---
 
-    /** By the first client, under a process of its own. */
+    /** Sends a put through the first client and records it in the history under a new process id. */
     public CompletableFuture<Result> put(String key, String value) {
         return counted(recorder.put(clients.get(0).kv(), ++processes, bytes(key), bytes(value)));
     }
 
-    /** Appends the next element, by the first client and under a process of its own. */
+    /**
+     * Appends the next unique element through the first client and records it in the history under a new process id.
+     */
     public CompletableFuture<Result> append(String key) {
         return append(key, token(clients.get(0).clientId()));
     }
 
-    /** By the first client, under a process of its own. */
+    /** Sends an append through the first client and records it in the history under a new process id. */
     public CompletableFuture<Result> append(String key, String value) {
         return counted(recorder.append(clients.get(0).kv(), ++processes, bytes(key), bytes(value)));
     }
 
-    /** By the first client, under a process of its own. */
+    /** Sends a get through the first client and records it in the history under a new process id. */
     public CompletableFuture<Result> get(String key) {
         return counted(recorder.get(clients.get(0).kv(), ++processes, bytes(key)));
     }
@@ -239,9 +249,12 @@ public final class Load {
         return request.whenComplete((result, thrown) -> count(thrown));
     }
 
-    // --- the end ---
+    // --- final checks ---
 
-    /** Reads every key once more and judges the whole history. */
+    /**
+     * Reads every key once more, then checks that the history is linearizable and that each acknowledged append took
+     * effect exactly once.
+     */
     public void verify() {
         TreeSet<String> keys = new TreeSet<>();
         recorder.history().operations().forEach(operation -> keys.add(operation.key()));
@@ -295,7 +308,7 @@ public final class Load {
         appends.forEach(append -> outcomes.put(append.argument(), append.outcome()));
         for (String element : value.split(";")) {
             if (outcomes.get(element + ";") != Operation.Outcome.DONE) {
-                continue; // One that its client has given up may come after later ones.
+                continue; // An append that the client gave up on may be applied after later ones.
             }
             String client = element.substring(0, element.indexOf('.'));
             long number = Long.parseLong(element.substring(element.indexOf('.') + 1));

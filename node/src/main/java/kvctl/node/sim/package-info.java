@@ -1,5 +1,5 @@
 /**
- * The whole cluster under simulation: every node's real {@link kvctl.node.core.Core}, real clients, on virtual time, a simulated
- * network and disks in memory. One seed is one run.
+ * Deterministic simulation of a whole cluster. The real {@link kvctl.node.core.Core} of every node and real clients run
+ * on virtual time, with a simulated network and in-memory disks. A seed fully determines a run.
  */
 package kvctl.node.sim;
