@@ -20,14 +20,15 @@ import kvctl.protocol.Shards;
 import kvctl.raft.RaftStatus;
 
 /**
- * Reads that ask one node, past the client's library: followers for a linearizable answer, leaders under their lease, any
- * replica for what it has. Answers are judged for what they promise.
+ * Sends reads directly to individual simulated nodes, bypassing the client library: linearizable reads to followers,
+ * lease reads to leaders, and stale reads to any replica. Each response is checked against the guarantees of its
+ * consistency level.
  */
 final class NodeReads {
     private static final long PATIENCE_MS = 500;
     private static final int[] AGES_MS = {0, 20, 100, 400};
 
-    /** An answer that may be old. */
+    /** A completed stale read, with the freshness that was requested and the response. */
     private record Old(Freshness wanted, Relaxed answer, int shardId, String key, long startNs) {
         boolean mustHold(Operation write) {
             return wanted.maxAgeMs() > 0 && write.endNs() <= startNs - wanted.maxAgeMs() * 1_000_000;
@@ -39,10 +40,14 @@ final class NodeReads {
     private final boolean leases;
     private final List<Operation> linearizable = new ArrayList<>();
     private final List<Old> old = new ArrayList<>();
-    /** By client and shard: the newest version that it was told. */
+    /** The highest shard version that each client has seen, keyed by client and shard. */
     private final Map<String, Long> seen = new HashMap<>();
 
-    /** @param leases whether the clocks are alike enough */
+    /**
+     * Creates the direct reader for a cluster.
+     *
+     * @param useLeases whether clock drift is small enough for lease reads to be safe
+     */
     NodeReads(KvCluster cluster, boolean leases) {
         this.cluster = cluster;
         this.dice = cluster.simulation().random("reads at nodes");
@@ -53,12 +58,18 @@ final class NodeReads {
         return Shards.of(Load.bytes(key), cluster.topology().shards());
     }
 
-    /** The client will never again be content with less. */
+    /**
+     * Records that a client has seen this version of the key's shard. Its later stale reads require at least that
+     * version (monotonic reads).
+     */
     void saw(int clientId, String key, long version) {
         seen.merge(clientId + "/" + shardOf(key), version, Math::max);
     }
 
-    /** {@code then} runs once, when the node has answered or the client has given up. */
+    /**
+     * Reads a key from a random node at a random consistency level. Runs {@code onDone} exactly once, when the node has
+     * responded or the read has timed out.
+     */
     void get(int clientId, int process, String key, Runnable then) {
         int shardId = shardOf(key);
         Level level = Level.values()[dice.nextInt(3)];
@@ -101,7 +112,7 @@ final class NodeReads {
                 100));
     }
 
-    /** An open one. */
+    /** A response sink that never applies backpressure. */
     private interface Door extends PendingRequest.ResponseSink {
         @Override
         default boolean isFull() {
@@ -113,7 +124,10 @@ final class NodeReads {
         return cluster.simulation().nowUs() * 1000;
     }
 
-    /** Mostly one that has the shard; for a leader one that believes that it is one, deposed and paused ones included. */
+    /**
+     * Picks the node to read from, usually one that has the shard. If {@code needsLeader} is set, it prefers a node
+     * that considers itself the leader, which includes deposed and paused leaders.
+     */
     private int someNode(int shardId, boolean leads) {
         ShardMap map = cluster.map();
         ShardMap.Group group = map.group(map.shardGroups()[shardId]);
@@ -149,21 +163,24 @@ final class NodeReads {
         return new String(value.value(), StandardCharsets.ISO_8859_1);
     }
 
-    // --- the end ---
+    // --- final checks ---
 
-    /** Number of answers. */
+    /** Returns the number of direct reads that got a response. */
     int answers() {
         return linearizable.size() + old.size();
     }
 
-    /** The clients' history with the answers that must fit into it. */
+    /** Returns the clients' history extended with the direct reads that must be linearizable. */
     History with(History history) {
         List<Operation> all = new ArrayList<>(history.operations());
         all.addAll(linearizable);
         return new History(List.copyOf(all));
     }
 
-    /** Judges the answers that may be old: each is the state of its key as of the version that it tells, and that is enough. */
+    /**
+     * Checks the stale reads. Each must return the state of its key as of the shard version that it reports, and that
+     * version must be as fresh as requested.
+     */
     void verify(History history) {
         Map<Integer, List<Operation>> writes = new HashMap<>();
         for (Operation operation : history.operations()) {
@@ -192,7 +209,10 @@ final class NodeReads {
         }
     }
 
-    /** A key that is missing was deleted last, which may be a write that was never acknowledged. */
+    /**
+     * Returns whether a stale read is consistent with an earlier write of its key. A missing key is always accepted,
+     * because the last write may be a delete that was never acknowledged.
+     */
     private static boolean fits(Old read, Operation write, long keyVersion) {
         if (write.version() != keyVersion) {
             return write.version() < keyVersion || keyVersion == 0;

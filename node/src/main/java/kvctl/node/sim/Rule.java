@@ -1,6 +1,9 @@
 package kvctl.node.sim;
 
-/** What every run of a cluster must satisfy. */
+/**
+ * The safety and liveness properties that every run of a simulated cluster must satisfy. The constant names appear in
+ * failure reports.
+ */
 public enum Rule {
     ONE_OWNER("at most one group serves a shard at any moment, and at most one ever under a number (HAZARDS G15)"),
     CONFIGURATIONS_IN_ORDER("what a node knows of the configuration never goes back (HAZARDS G1)"),

@@ -1,6 +1,9 @@
 package kvctl.node.sim;
 
-/** A rule that does not hold: which one, when and how. Ends the run. */
+/**
+ * Thrown when a simulation violates a {@link ClusterRule}, which ends the run. The message names the rule and describes
+ * the violation.
+ */
 public final class RuleViolation extends RuntimeException {
     private final Rule rule;
 
@@ -17,7 +20,7 @@ public final class RuleViolation extends RuntimeException {
         return rule;
     }
 
-    /** Throws unless the condition holds. */
+    /** Throws a violation of {@code rule} with the formatted message if {@code condition} is false. */
     static void unless(boolean condition, Rule rule, String format, Object... args) {
         if (!condition) {
             throw new RuleViolation(rule, format.formatted(args));

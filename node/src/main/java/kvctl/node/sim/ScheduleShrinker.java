@@ -9,25 +9,27 @@ import kvctl.sim.FaultSchedule;
 import kvctl.sim.Outcome;
 
 /**
- * The shortest schedule of faults that was found with which a seed still breaks the same rule. All of it is done at the times
- * and to the nodes of the seed's own run; what is left out is as if it had never been.
+ * Shrinks the fault schedule of a failing seed, and holds the result: the smallest set of faults found with which the
+ * seed still violates the same rule. The remaining faults hit the same nodes at the same times as in the original run,
+ * and the omitted ones have no effect at all.
  *
- * @param faults what is left, in the order of time
- * @param of how many the seed does in all, up to where it breaks
- * @param runs how often it was run
- * @param isMinimal with any single one of them left out the rule holds
- * @param outcome of the run with these alone, with the end of its trace
+ * @param faults the remaining faults, in chronological order
+ * @param originalFaultCount the number of faults in the original run, up to the failure
+ * @param runs the number of simulation runs that the search took
+ * @param isMinimal whether omitting any single remaining fault makes the violation of that rule disappear
+ * @param outcome the outcome of a run with only the remaining faults, including the end of its trace
  */
 public record ScheduleShrinker(List<FaultSchedule.Row> faults, int of, int runs, boolean isMinimal, Outcome outcome) {
     private static final int ROWS = 40;
 
     /**
-     * Finds it.
+     * Searches for the smallest set of faults that reproduces the failure of a seed.
      *
-     * @param runsMax most runs
-     * @param stop asked before each run
-     * @return null if the seed passes
-     * @throws IllegalStateException if the seed, done again as it was, does something else: a bug of the simulator
+     * @param maxRuns the maximum number of simulation runs
+     * @param stop polled before each run; the search ends early once it returns true
+     * @return the result, or null if the seed passes
+     * @throws IllegalStateException if replaying the full schedule does not reproduce the failure, which indicates a
+     *     bug in the simulator
      */
     public static ScheduleShrinker of(ClusterRun.Options options, int runsMax, BooleanSupplier stop) {
         Outcome first = ClusterRun.run(options, new Coverage());
@@ -59,7 +61,7 @@ public record ScheduleShrinker(List<FaultSchedule.Row> faults, int of, int runs,
         return ClusterRun.again(options, timetable).broken() instanceof RuleViolation breach && breach.rule() == rule;
     }
 
-    /** What a person needs to run it again. */
+    /** Returns a readable report with the remaining faults, the violated rule and the command that replays the run. */
     public String report() {
         StringBuilder text = new StringBuilder();
         text.append("shortest schedule of seed ").append(outcome.seed()).append(" that was found: ");

@@ -11,27 +11,29 @@ import kvctl.sim.LinkFaults;
 import kvctl.sim.SwarmRandom;
 
 /**
- * The plan of one seed for its cluster: its size and pace, its clients, changes of its configuration, and the faults that
- * {@link kvctl.sim.Chaos} injects. Rates are mean times, in virtual ms; 0 turns it off.
+ * The randomized test parameters that one seed chooses for a simulated cluster (swarm testing): its size, migration
+ * limits, workload and configuration changes, and the faults that {@link kvctl.sim.Chaos} injects. Rates are given as
+ * mean intervals in virtual milliseconds, where 0 disables the event. The component names appear in failure reports.
  *
  * @param nodes number of nodes
- * @param groups number of groups at the beginning
+ * @param groups initial number of groups
  * @param shards number of shards
- * @param chaosMs how long faults last; afterwards everything heals and the cluster must converge
- * @param snapshotEntries the logs are cut after so many entries
+ * @param chaosMs duration of the fault injection phase, after which all faults are removed and the cluster must
+ *     converge
+ * @param snapshotEntries number of entries after which a Raft log is compacted
  * @param links faults of the links between nodes
- * @param faults of processes and disks
- * @param clientLoss share of the frames between clients and nodes that break their connection
- * @param clientDelayMs mean delay of these frames
- * @param changeMs between requests to join, leave or move
- * @param steerMs between requests to pause, resume or throttle moves
- * @param clientCutMs a client is cut from some nodes
- * @param load of the clients
- * @param filler keys that are there from the beginning
- * @param fillerBytes size of their values
- * @param pace how moves are cut into steps
- * @param patienceMs time limit of the clients
- * @param onOneMachine the nodes tend to have the same leader for all groups
+ * @param faults rates of process and disk faults
+ * @param clientLoss fraction of the frames between clients and nodes that are lost, which breaks their connection
+ * @param clientDelayMs mean delay of frames between clients and nodes
+ * @param changeMs mean interval between join, leave and move requests
+ * @param steerMs mean interval between requests to pause, resume or throttle migrations
+ * @param clientCutMs mean interval between partitions that separate a client from some nodes
+ * @param load the client workload
+ * @param filler number of keys that are written before the workload starts
+ * @param fillerBytes value size of those initial keys
+ * @param pace limits that control how shard migrations are split into steps
+ * @param patienceMs request timeout of the clients
+ * @param onOneMachine whether all nodes share one host, in which case one node tends to lead all groups
  */
 public record ShardSwarm(
         int nodes,
@@ -56,7 +58,10 @@ public record ShardSwarm(
     private static final int ELECTION_MS = 200;
     private static final int FIRST_PORT = 7101;
 
-    /** Draws the options of a seed. What the shape asks for is drawn too, so that the rest is as it would be without. */
+    /**
+     * Generates the random parameters for a seed. Values that {@code size} fixes are still generated and then
+     * discarded, so that fixing them does not change the other parameters.
+     */
     public static ShardSwarm draw(RandomGenerator random, ClusterSize shape) {
         SwarmRandom dice = new SwarmRandom(random, ELECTION_MS);
         return new ShardSwarm(
@@ -90,7 +95,9 @@ public record ShardSwarm(
         return number == 0 ? drawn : number;
     }
 
-    /** The nodes, and the groups of the beginning; three replicas each, the controller on the first three. */
+    /**
+     * Returns the initial topology. Each group has three replicas, and the controller runs on the first three nodes.
+     */
     public Topology topology() {
         List<Topology.Group> made = new ArrayList<>();
         for (int group = 1; group <= groups; group++) {
@@ -107,7 +114,10 @@ public record ShardSwarm(
         return topology(shards, nodes, snapshotEntries, 16 << 20, made, onOneMachine);
     }
 
-    /** A topology with the timing of simulations; the controller is on the first three nodes, each on a machine of its own. */
+    /**
+     * Creates a topology with the heartbeat and election timing used in simulations. Each node has its own host, and
+     * the controller runs on the first three nodes.
+     */
     public static Topology topology(
             int shards, int nodes, int snapshotEntries, int snapshotBytes, List<Topology.Group> groups) {
         return topology(shards, nodes, snapshotEntries, snapshotBytes, groups, false);
@@ -125,7 +135,7 @@ public record ShardSwarm(
         return topology(shards, nodes, settings, groups, onOneMachine);
     }
 
-    /** A topology with any timing. */
+    /** Creates a simulated topology whose nodes use the given settings, including their timing. */
     public static Topology topology(
             int shards, int nodes, Topology.Settings settings, List<Topology.Group> groups, boolean onOneMachine) {
         List<Topology.Node> made = IntStream.rangeClosed(1, nodes)

@@ -33,8 +33,8 @@ import kvctl.storage.StorageConfig;
 import kvctl.storage.StorageException;
 
 /**
- * One node's process: the real {@link Core} in a loop as production has it, with a simulated network and disk. It can be
- * killed at any point of a turn.
+ * A simulated node process. It runs the real {@link Core} in an event loop like the production one, with a simulated
+ * network and disk, and can be killed at any point of an iteration.
  */
 public final class SimServer extends SimProcess {
     private static final long TIMER_GRID_MS = 20;
@@ -43,32 +43,36 @@ public final class SimServer extends SimProcess {
     private static final long SLOW_SYNC_STEP_US = 2_000;
     private static final long WIPED = 1_000_000;
 
-    /** Between the hellos of a node that is refused. */
+    /** Interval between the handshake attempts of a node that its peers reject. */
     private static final long DIAL_MS = 500;
 
-    /** Is told of what the node did. */
+    /** Receives the lifecycle events and the outgoing Raft messages of a simulated node. */
     interface Watcher {
-        /** After its start and after each turn. */
+        /** Called after the node has started and after each event-loop iteration. */
         void stepped(SimServer server);
 
-        /** An injected fault of its disk has ended the process. */
+        /** Called after an injected disk fault has crashed the process. */
         void diskFailed(SimServer server);
 
-        /** Its process has ended. @param lostTasks of the storage's second thread that it had not done */
+        /**
+         * Called when the process has crashed.
+         *
+         * @param lostTasks the number of tasks that the storage's background thread had not finished
+         */
         void crashed(SimServer server, int lostTasks);
 
-        /** Its disk comes back too old. */
+        /** Called when the node's disk is rolled back to an older state. */
         void forgot(SimServer server);
 
         void sent(Message message);
     }
 
-    /** Where its messages go. */
+    /** Passes the node's outgoing packets to the simulated network. */
     interface Sender {
         void send(int from, int to, Envelope envelope);
     }
 
-    /** Small segments, so that a run sees many. */
+    /** Storage settings with small log segments, so that a run rolls over many segments. */
     private static final StorageConfig STORAGE = new StorageConfig(
             StorageConfig.DEFAULT.cacheBytes(),
             StorageConfig.DEFAULT.lockWaitMs(),
@@ -91,16 +95,16 @@ public final class SimServer extends SimProcess {
     private Storage storage;
     private Core core;
 
-    /** Those that commands have made; they end with the process. */
+    /** The faults injected by CLI commands. They are discarded when the process restarts. */
     private SimFaults faults;
 
     private boolean obeysCommands;
     private boolean isDiskFilled;
 
-    /** The disk is writing what this turn saves. */
+    /** True while the disk is syncing the writes of the current iteration. */
     private boolean saving;
 
-    /** Another node did not let it in. */
+    /** True if a peer has rejected this node's handshake. */
     private boolean refused;
 
     private long refusedAtMs;
@@ -134,12 +138,12 @@ public final class SimServer extends SimProcess {
         return self.address();
     }
 
-    /** The running node; null while the process is down. */
+    /** Returns the node's core, or null while the process is down. */
     public Core core() {
         return core;
     }
 
-    /** Of the running process. */
+    /** Returns the node's storage, or null while the process is down. */
     public Storage storage() {
         return storage;
     }
@@ -148,12 +152,12 @@ public final class SimServer extends SimProcess {
         return disk;
     }
 
-    /** A save takes so long in the mean. */
+    /** Sets the mean time that the disk takes to sync an iteration's writes. */
     void diskLatency(long meanUs) {
         diskMeanUs = meanUs;
     }
 
-    // --- life ---
+    // --- lifecycle ---
 
     @Override
     public void start() {
@@ -180,22 +184,27 @@ public final class SimServer extends SimProcess {
         return new Core.Facts(0, 0, 0, 0, faults.inForce().ids(), "");
     }
 
-    /** Cuts the power; what was under way to the tables has arrived or not, and a write of logs may be torn. */
+    /**
+     * Simulates a power failure. Pending background writes to the tables may or may not have completed, and a log write
+     * in progress may be torn.
+     */
     void crash() {
         if (saving) {
             disk.tearNextWrite(dice);
             try {
                 core.save();
             } catch (StorageException e) {
-                // It was the last thing that the process did.
+                // Expected: the torn write is the last thing that the process does.
             }
         }
         crash(dice.nextInt(disk.unfinished() + 1));
     }
 
     /**
-     * Kills the process, and the disk comes back older than it promised (HAZARDS D4): without what was not synced, and
-     * without up to {@code syncedCommits} more; returns how many more.
+     * Kills the process and rolls its disk back, so that acknowledged writes are lost (HAZARDS D4). The disk loses all
+     * unsynced writes and up to {@code syncedCommits} synced commits.
+     *
+     * @return the number of synced commits that were lost
      */
     int forget(int syncedCommits) {
         crash(0);
@@ -204,14 +213,16 @@ public final class SimServer extends SimProcess {
         return disk.forget(syncedCommits);
     }
 
-    /** Kills the process, and its data directory comes from a backup (HAZARDS D20). */
+    /** Kills the process and replaces its data directory with a backup (HAZARDS D20). */
     void putBack(MemoryDisk backup) {
         crash(0);
         forgot++;
         disk = backup;
     }
 
-    /** Kills the process and empties its data directory: what is started on it is another incarnation (HAZARDS D11). */
+    /**
+     * Kills the process and empties its data directory, so that the node restarts as a new incarnation (HAZARDS D11).
+     */
     public void wipe() {
         crash(0);
         forgot++;
@@ -223,7 +234,10 @@ public final class SimServer extends SimProcess {
         born += WIPED;
     }
 
-    /** The outcome of a hello: whether the two have met before, and each is still the one that it was then. */
+    /**
+     * Simulates the peer handshake between two nodes. Returns true if they accept each other, which requires that each
+     * still has the incarnation that the other one knows, if they have met before.
+     */
     boolean talksTo(SimServer other) {
         boolean both = accepts(other) & other.accepts(this);
         if (both) {
@@ -249,7 +263,7 @@ public final class SimServer extends SimProcess {
         return false;
     }
 
-    /** How often the disk has come back too old. */
+    /** Returns how many times the disk has been rolled back, restored from a backup or wiped. */
     int forgot() {
         return forgot;
     }
@@ -283,8 +297,8 @@ public final class SimServer extends SimProcess {
     }
 
     /**
-     * A client's request; it goes the way of a request that came by the network. One about faults does not wait for the loop, so a
-     * node whose disk hangs can be healed.
+     * Submits a client request along the same path as a request from the network. Fault injection requests bypass the
+     * event loop, so that a node whose disk hangs can still be healed.
      */
     void take(PendingRequest pending) {
         if (obeysCommands && pending.request() instanceof Request.OfFaults request) {
@@ -296,17 +310,22 @@ public final class SimServer extends SimProcess {
         }
     }
 
-    /** From its next start on; see {@link KvCluster#obeyCommands}. */
+    /**
+     * Makes the node accept fault injection requests from its next start on; see {@link KvCluster#enableFaultCommands}.
+     */
     void obeyCommands() {
         obeysCommands = true;
     }
 
-    /** Of the process that runs, or ran last. */
+    /** Returns the command-injected faults of the running process, or of the last one if the node is down. */
     SimFaults faults() {
         return faults;
     }
 
-    /** Does something inside the next turn; what does not fit is dropped, as by a full socket. */
+    /**
+     * Queues a task for the next event-loop iteration. If the input queue is full the task is dropped, as it would be
+     * by a full socket buffer.
+     */
     void execute(LongConsumer request) {
         if (!isFull()) {
             input(request);
@@ -321,7 +340,7 @@ public final class SimServer extends SimProcess {
         connections.remove(connection);
     }
 
-    /** Closes all connections of clients. */
+    /** Closes all client connections. */
     void closeConnections() {
         List<SimTransport.Connection> lost = List.copyOf(connections);
         connections.clear();
@@ -333,7 +352,7 @@ public final class SimServer extends SimProcess {
                 Hello.VERSION, topology.cluster(), self.id(), self.name(), storage.incarnation(), core.map());
     }
 
-    // --- the loop ---
+    // --- event loop ---
 
     @Override
     protected void turn() {
@@ -355,7 +374,10 @@ public final class SimServer extends SimProcess {
         });
     }
 
-    /** A disk that was made slow holds the sync up for as long as it is to, or until it is healed. */
+    /**
+     * Waits for the disk sync. A slow-disk fault delays the sync for its configured duration, or until the fault is
+     * removed.
+     */
     private void awaitSync(long us, long sinceMs) {
         await(us, () -> {}, () -> {
             if (nowMs() - sinceMs < faults.syncMs()) {
@@ -366,7 +388,10 @@ public final class SimServer extends SimProcess {
         });
     }
 
-    /** It may be killed between the save and the first message that tells of it. */
+    /**
+     * Persists the iteration's writes and then pauses briefly, so that the node can be killed between the sync and the
+     * first message that depends on it.
+     */
     private void save() {
         saving = false;
         if (faults.failsSyncs()) {
@@ -376,7 +401,10 @@ public final class SimServer extends SimProcess {
         await(1 + Simulation.exponential(dice, diskMeanUs / 8), () -> {}, () -> guarded(this::finish));
     }
 
-    /** As the loop of a process does: what fails in the middle of its part of the turn has sent nothing of it. */
+    /**
+     * Sends the buffered outgoing messages. As in the production event loop, a phase of the iteration that fails midway
+     * has sent none of its messages.
+     */
     private void send() {
         unsent.forEach(Runnable::run);
         unsent.clear();
@@ -387,7 +415,8 @@ public final class SimServer extends SimProcess {
         long nowMs = faults.replicaMs();
         core.finish(nowMs);
         send();
-        watcher.stepped(this); // Before anything can fail: others are on their way to act on this turn.
+        // Must run before anything can fail, because peers are about to act on the messages just sent.
+        watcher.stepped(this);
         watchLeaders(nowMs);
         if (nowMs - maintainedMs >= MAINTAIN_EVERY_MS) {
             maintainedMs = nowMs;
@@ -416,7 +445,10 @@ public final class SimServer extends SimProcess {
         }
     }
 
-    /** An injected failure of the disk ends the process, anything else the run. */
+    /**
+     * Runs a step of the node. An injected disk failure crashes the process, while any other failure ends the
+     * simulation run.
+     */
     private void guarded(Runnable part) {
         try {
             part.run();
@@ -443,7 +475,10 @@ public final class SimServer extends SimProcess {
         faults.toNode(to).pass(envelope.bytes().length, () -> sender.send(nodeId(), to, envelope));
     }
 
-    /** Room that a test has taken from the disk itself stays taken. */
+    /**
+     * Applies or removes a command-injected full-disk fault. Without such a fault, a free space limit that a test set
+     * directly on the disk is left unchanged.
+     */
     private void obeyFullDisk() {
         long freeBytes = faults.inForce().disk().freeBytes(Long.MAX_VALUE);
         if (isDiskFilled || freeBytes == 0) {
@@ -452,7 +487,7 @@ public final class SimServer extends SimProcess {
         isDiskFilled = freeBytes == 0;
     }
 
-    /** The process, as its faults see it. */
+    /** Gives {@link SimFaults} access to this process's clock, disk and connections. */
     private final class Host implements SimFaults.Host {
         @Override
         public long nowMs() {

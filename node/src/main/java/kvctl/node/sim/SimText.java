@@ -8,7 +8,7 @@ import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
-/** Requests and responses as people read them in a trace. */
+/** Formats requests, responses and watch events as short readable text for simulation traces. */
 final class SimText {
     private static final int LONGEST = 200;
     private static final int VALUE_LONGEST = 24;

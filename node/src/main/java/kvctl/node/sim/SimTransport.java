@@ -19,8 +19,9 @@ import kvctl.sim.Simulation;
 import kvctl.sim.Trace;
 
 /**
- * One client's process as the world sees it: its clock, dice and connections. Frames of a connection keep their order; a
- * frame that is lost breaks its connection, as it would with TCP, though the client learns that late.
+ * The simulated {@link Transport} of one client, which provides its clock, random source and connections. Frames on a
+ * connection stay in order. As with TCP, a lost frame breaks the connection, and the client notices that only after a
+ * delay.
  */
 final class SimTransport implements Transport {
     private static final long EPOCH_MS = 1_700_000_000_000L;
@@ -40,7 +41,11 @@ final class SimTransport implements Transport {
     private boolean inCallback;
     private boolean stopped;
 
-    /** @param servers by address; null if there is none */
+    /**
+     * Creates the transport for one client.
+     *
+     * @param servers looks up a node by address, and returns null if there is none
+     */
     SimTransport(Simulation simulation, int clientId, Function<String, SimServer> servers) {
         this.simulation = simulation;
         this.clientId = clientId;
@@ -50,12 +55,12 @@ final class SimTransport implements Transport {
         this.epochOffsetMs = dice.nextInt(10_000);
     }
 
-    /** Of all its connections; reordering and duplicates do not happen on them. */
+    /** Sets the link faults of all of this client's connections. Reordering and duplication do not apply to them. */
     void faults(LinkFaults newFaults) {
         faults = newFaults;
     }
 
-    /** Nothing gets through between the client and these nodes, either way. */
+    /** Partitions the client from exactly the given nodes, in both directions. */
     void cutFrom(Set<Integer> nodeIds) {
         unreachable.clear();
         unreachable.addAll(nodeIds);
@@ -127,13 +132,18 @@ final class SimTransport implements Transport {
         stopped = true;
     }
 
-    /** One connection, both ends of it. */
+    /**
+     * A simulated connection between the client and a node. One object models both the client side and the server side.
+     */
     final class Connection implements Link, PendingRequest.ResponseSink {
         private final SimServer server;
         private final int place;
         private final Listener listener;
 
-        /** Null until the server has accepted it, and for a client that is beside no node. */
+        /**
+         * The path that applies the node's injected faults to requests. Null until the server has accepted the
+         * connection, and for a client that is not co-located with a node.
+         */
         private SimFaults.Way requests;
 
         private SimFaults.Way answers;
@@ -143,10 +153,14 @@ final class SimTransport implements Transport {
         private boolean broken;
         private boolean willLearn;
 
-        /** A cut has swallowed a frame. */
+        /** True once an injected partition has dropped a frame of this connection. */
         private boolean spoiled;
 
-        /** @param place node beside which the client counts as being; 0: none */
+        /**
+         * Opens a connection and starts the handshake.
+         *
+         * @param colocatedNodeId the node that the client is co-located with, or 0 for none
+         */
         Connection(SimServer server, int place, Listener listener) {
             this.server = server;
             this.place = place;
@@ -221,7 +235,7 @@ final class SimTransport implements Transport {
                     .comment(simulation.nowUs(), () -> "c" + clientId + " > n" + server.nodeId() + " " + what.get());
         }
 
-        /** The server's end is gone. */
+        /** Notifies the client that the server has closed its side of the connection. */
         void lost() {
             toClient(() -> end(Closed.LOST, "closed the connection"));
             broken = true;
@@ -257,7 +271,10 @@ final class SimTransport implements Transport {
             });
         }
 
-        /** A fault cuts that direction. As at a real node, the client hears nothing of it until it is healed. */
+        /**
+         * Returns whether an injected partition blocks the given direction. As with a real node, the client is not
+         * notified until the partition heals.
+         */
         private boolean isCut(boolean isToServer) {
             if (place == 0 || !server.up()) {
                 return false;
@@ -271,12 +288,16 @@ final class SimTransport implements Transport {
             if (isCut && !spoiled) {
                 spoiled = true;
                 server.closed(this);
-                server.opened(this); // Also if it was its hello.
+                // Registers the connection with the server even if the dropped frame was its handshake.
+                server.opened(this);
             }
             return isCut;
         }
 
-        /** The faults of the server have changed. */
+        /**
+         * Reacts to a change of the server's injected faults: closes the connection if it lost a frame to a partition
+         * that has now healed.
+         */
         void obey() {
             if (spoiled && !isCut(true) && !isCut(false)) {
                 server.closed(this);
@@ -295,7 +316,10 @@ final class SimTransport implements Transport {
             return false;
         }
 
-        /** Whether a frame sent now arrives; if not, nothing arrives on this connection any more. */
+        /**
+         * Returns whether a frame that is sent now gets through. If it does not, nothing more is delivered on this
+         * connection.
+         */
         private boolean passes(boolean isToServer) {
             if (broken || closed || isSwallowed(isToServer)) {
                 return false;
@@ -315,7 +339,9 @@ final class SimTransport implements Transport {
             if (willLearn) {
                 return;
             }
-            willLearn = true; // Also when what is lost here is the news that the server's end is gone.
+            // The client must find out even if the lost frame was the notification that the server closed the
+            // connection.
+            willLearn = true;
             simulation.after(Simulation.exponential(links, LEARNS_LOSS_US), () -> {
                 if (!closed && !stopped) {
                     call(() -> end(Closed.LOST, "lost the connection"));

@@ -21,22 +21,28 @@ import kvctl.sim.Outcome;
 import kvctl.sim.Simulation;
 
 /**
- * Clients that make the requests of a {@link TxnWorkload}, one after the other, and two that watch. Each key that is given an end is
- * read again at about that time, which is when a mistake shows.
+ * The transactional workload of a simulation. Each client sends the requests of a {@link TxnWorkload} one at a time,
+ * and two more clients run watches. Every key that is given a TTL is read again at about its expiry time, which is when
+ * expiry bugs become visible.
  */
 final class TxnLoad {
-    /** A few election timeouts, so that ends meet whole elections and moves. */
+    /** The longest TTL. It spans a few election timeouts, so that TTLs overlap with entire elections and migrations. */
     private static final int TTL_MAX_MS = 800;
 
-    /** Without faults a key is gone on time at the leader, and so much later at a follower, which hears of it by the next heartbeat. */
+    /**
+     * How late a follower may see an expiry in a fault-free cluster. The leader expires a key on time, and followers
+     * learn of it with the next heartbeat.
+     */
     private static final long LATE_MAX_MS = 80;
 
-    /** Each node that counts a key's time rounds it to whole ms. */
+    /** Tolerance for rounding errors: each node that tracks a key's TTL rounds it to whole milliseconds. */
     private static final long ROUNDING_MS = 3;
 
     private static final long CALM_LOAD_MS = 100;
 
-    /** The count of {@link #upsets} while faults may be in force, when a key may live longer. */
+    /**
+     * Used in place of {@link #disruptionCount} while faults may be active, when a key is allowed to outlive its TTL.
+     */
     private static final long TROUBLED = -1;
 
     private final KvCluster cluster;
@@ -50,10 +56,14 @@ final class TxnLoad {
     private int round;
     private long endsRead;
 
-    /** No fault is in force, and none will come. */
+    /** True if no fault is active and no more will be injected. */
     private boolean isCalm;
 
-    /** @param clients of these, every second one reads at all replicas in turn */
+    /**
+     * Creates the workload and its two watch clients.
+     *
+     * @param clients the clients that send requests; every second one spreads its reads round-robin over all replicas
+     */
     TxnLoad(KvCluster cluster, ShardSwarm swarm, List<KvCluster.Client> clients) {
         this.cluster = cluster;
         this.simulation = cluster.simulation();
@@ -82,7 +92,7 @@ final class TxnLoad {
         return simulation.nowUs() * 1000;
     }
 
-    /** Lets every client begin. */
+    /** Starts the request loop of every client, and on the first call also the watches. */
     void start(boolean withoutFaults) {
         isCalm = withoutFaults;
         if (round++ == 0) {
@@ -91,12 +101,15 @@ final class TxnLoad {
         clients.forEach(client -> goOn(client, ++processes, round));
     }
 
-    /** No new requests; those under way go on. */
+    /** Stops sending new requests. Requests in flight still complete. */
     void stop() {
         round++;
     }
 
-    /** Clients that never rest would make a seed long, and overwrite each key before it ends. */
+    /**
+     * Schedules a client's next request after a think time. Without a minimum think time, runs would be slow and every
+     * key would be overwritten before it expires.
+     */
     private void goOn(KvClient client, int process, int ofRound) {
         long thinkUs = Simulation.exponential(dice, 5_000 + swarm.load().thinkMs() * 250);
         simulation.after(thinkUs, () -> {
@@ -121,7 +134,11 @@ final class TxnLoad {
                 });
     }
 
-    /** @param upsets when the commit was asked for */
+    /**
+     * Schedules a read of the written key for about the time at which it expires, if the write sets a TTL.
+     *
+     * @param disruptions the value of {@link #disruptionCount} when the transaction was sent
+     */
     private void readAtItsEnd(KvClient client, TxnOperation commit, Txn.Write write, long upsets) {
         if (!TxnRules.givesEnd(write)) {
             return;
@@ -139,7 +156,10 @@ final class TxnLoad {
         });
     }
 
-    /** Grows with each start, election and move: a disk may still fail after the healing, and a request may still arrive. */
+    /**
+     * Returns a counter that grows with every node start, election and migration. These can still happen after all
+     * faults are removed, because a scheduled disk failure may yet trigger or an admin request may yet arrive.
+     */
     private long upsets() {
         return cluster.servers().stream().mapToLong(SimServer::incarnation).sum()
                 + cluster.underway().votesAsked()
@@ -147,12 +167,15 @@ final class TxnLoad {
                 + cluster.checks().finishedMoves();
     }
 
-    /** The time in which the slowest clock counts so many ms. */
+    /** Returns the virtual time that passes while the slowest node clock advances by {@code ttlMs}. */
     private long slowestMs(long ttlMs) {
         return (long) (ttlMs / (1 - swarm.faults().clockDrift()));
     }
 
-    /** A get, which must not return what has ended on any replica before it began. */
+    /**
+     * Sends a get, and checks that it does not return a value that had already expired on any replica when the get
+     * started.
+     */
     private CompletableFuture<TxnOperation> read(KvClient client, int process, String key) {
         byte[] bytes = Load.bytes(key);
         int shard = Shards.of(bytes, swarm.shards());
@@ -170,14 +193,20 @@ final class TxnLoad {
         });
     }
 
-    /** A breach is thrown by an event of its own, since a future would swallow the breach. */
+    /**
+     * Reports an expiry violation if {@code holds} is false. The exception is thrown from a separate simulation event,
+     * because a future's callback would swallow it.
+     */
     private void laterUnless(boolean holds, String format, Object... args) {
         if (!holds) {
             simulation.after(0, () -> RuleViolation.unless(false, Rule.GONE_AT_ITS_END, format, args));
         }
     }
 
-    /** After all faults have healed: goes on for a moment, lets all keys end, reads them once more, and judges everything. */
+    /**
+     * Runs the final checks after all faults are removed. Resumes the workload briefly, waits for all keys to expire,
+     * reads them once more, and checks the whole history.
+     */
     void verify(List<TxnHistory.Jump> jumps, long limitMs) {
         cluster.awaitSettled(limitMs);
         clients.forEach(client -> client.setRequestTimeoutMs(limitMs));
@@ -193,7 +222,8 @@ final class TxnLoad {
         } while (upsets != upsets());
         TreeSet<String> keys = new TreeSet<>();
         workload.operations().forEach(operation -> keys.addAll(operation.keys()));
-        for (String key : keys) { // Before the reads, which would make the leaders end what they have overlooked.
+        for (String key : keys) {
+            // This runs before the final reads, which would make the leaders expire any keys that they had missed.
             int shard = Shards.of(Load.bytes(key), swarm.shards());
             long leftMs = cluster.newest(shard).clocks().leftMs(shard, Load.bytes(key));
             RuleViolation.unless(
@@ -212,7 +242,7 @@ final class TxnLoad {
         TxnRules.check(history, watchers);
     }
 
-    /** The counts of what the run was made to do. */
+    /** Returns the workload statistics for the run's report. */
     List<Outcome.Count> counts() {
         List<Outcome.Count> counts = new ArrayList<>();
         List<TxnOperation> all = workload.operations();

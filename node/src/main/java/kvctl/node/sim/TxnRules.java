@@ -18,14 +18,19 @@ import kvctl.check.Verdict;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Txn;
 
-/** Judges what the clients of a {@link TxnLoad} were answered and what its watchers were told, without a look into the nodes. */
+/**
+ * Checks the responses and watch events that the clients of a {@link SimTxnWorkload} received. This is a black-box
+ * check that does not inspect the nodes.
+ */
 final class TxnRules {
     private final TxnHistory history;
 
-    /** The watcher of all keys. */
+    /** The client that watches all keys. */
     private final Watcher whole;
 
-    /** The commits by shard and version; several if some changed nothing. */
+    /**
+     * The committed transactions, keyed by shard and version. Several share a version if some of them changed nothing.
+     */
     private final Map<List<Long>, List<TxnOperation>> commits = new HashMap<>();
 
     private final List<TxnOperation> unknowns = new ArrayList<>();
@@ -43,7 +48,12 @@ final class TxnRules {
         }
     }
 
-    /** @param watchers the first one watches all keys */
+    /**
+     * Checks mutual exclusion of locks, atomicity of transactions, completeness of watches, and that no key expired
+     * early.
+     *
+     * @param watchers the watch clients, of which the first must watch all keys
+     */
     static void check(TxnHistory history, List<Watcher> watchers) {
         TxnRules rules = new TxnRules(history, watchers.get(0));
         rules.checkLocks();
@@ -89,7 +99,10 @@ final class TxnRules {
                         && TxnOperation.text(write.key()).endsWith(TxnWorkload.LOCK));
     }
 
-    /** A holder counts on its lock until the time is up on the fastest clock, or somebody tries to release it or to change its end. */
+    /**
+     * Returns the time until which the holder can rely on a lock: until its TTL elapses on the fastest clock, or until
+     * a client tries to release the lock or change its TTL.
+     */
     private long heldUntilNs(TxnOperation taken) {
         Txn.Write put = taken.txn().writes().get(0);
         long untilNs = history.clocks().earliestEndNs(taken.startNs(), put.number());
@@ -104,7 +117,10 @@ final class TxnRules {
 
     // --- watches ---
 
-    /** What a client was answered is among the events: the value that a get saw, and all changes of a commit. */
+    /**
+     * Checks that a watch delivered the events implied by an operation's response: the value that a get returned, or
+     * all changes of a committed transaction.
+     */
     private void checkIsTold(Watcher watcher, TxnOperation op) {
         boolean isValue = op.outcome() == Outcome.READ && op.answer().value() != null;
         if (!isValue && !(op.outcome() == Outcome.COMMITTED && isSureToChange(op))) {
@@ -125,13 +141,19 @@ final class TxnRules {
         RuleViolation.unless(isTold, Rule.WATCH_TELLS_ALL, "%s is told %s for %s", watcher, SimText.of(events), op);
     }
 
-    /** A delete may find no key, and a new end may be the old one. */
+    /**
+     * Returns whether the transaction is certain to have changed something. A delete may find no key, and a new expiry
+     * time may equal the old one.
+     */
     private static boolean isSureToChange(TxnOperation op) {
         return op.txn().writes().stream()
                 .anyMatch(write -> write.action() != Txn.Action.DELETE && write.action() != Txn.Action.EXPIRE);
     }
 
-    /** Each event has a cause, no version of a shard is left out, and all watchers are told the same. */
+    /**
+     * Checks that every watch event has a cause, that no shard version was skipped, and that all watches received the
+     * same changes.
+     */
     private void checkVersions(Watcher watcher, Watcher.Stretch stretch) {
         int shard = stretch.shard();
         for (long version = stretch.after() + 1; version <= stretch.upTo(); version++) {
@@ -171,7 +193,10 @@ final class TxnRules {
         return commits.getOrDefault(List.of((long) shard, version), List.of());
     }
 
-    /** Whether these are the events of a transaction: one for each watched key that it writes, by the first write of the key. */
+    /**
+     * Returns whether the events match the transaction: there must be one event for each watched key that it writes,
+     * matching its first write to that key.
+     */
     private static boolean fits(Watcher watcher, TxnOperation op, List<KeyEvent> events) {
         Map<String, Txn.Write> writes = new LinkedHashMap<>();
         for (Txn.Write write : op.txn().writes()) {
@@ -207,7 +232,10 @@ final class TxnRules {
         };
     }
 
-    /** A watch hears of every end at once, so it also finds an early one that no client happened to look at. */
+    /**
+     * Checks that no key expired before its TTL. A watch receives every expiry promptly, so this also catches early
+     * expiries that no client read happened to observe.
+     */
     private void checkEnds(Watcher.Stretch stretch) {
         Map<String, Long> earliestNs = new HashMap<>();
         whole.told(stretch.shard())
