@@ -18,18 +18,22 @@ import kvctl.sim.Outcome;
 import kvctl.sim.Simulation;
 
 /**
- * A client that watches for a whole run and keeps what it is told. Now and then it rests, and goes on from its position with a new
- * watch. A watch that is lost is begun again from now, which leaves a gap.
+ * A simulated client that runs a watch for a whole run and records the events that it receives. It occasionally closes
+ * the watch, pauses, and resumes from its last position with a new one. If a watch is lost, the client starts a new one
+ * at the current version, which leaves a gap in the record.
  */
 final class Watcher {
     private static final long RETRY_US = 20_000;
     private static final long REST_US = 100_000;
     private static final int EVENTS_PER_REST = 40;
 
-    /** The events of one version, and when they came. */
+    /** The watch events of one shard version, and the time at which they were received. */
     record Told(List<KeyEvent> events, long atNs) {}
 
-    /** The watch has told all of a shard's events after one version, up to another one. */
+    /**
+     * A range of shard versions, from {@code after} (exclusive) to {@code upTo} (inclusive), for which the watch
+     * delivered all events.
+     */
     record Stretch(int shard, long after, long upTo) {}
 
     private final KvCluster cluster;
@@ -43,7 +47,10 @@ final class Watcher {
     private final List<Stretch> stretches = new ArrayList<>();
     private Watch watch;
 
-    /** The position at which the current stretches began; null while there is none. */
+    /**
+     * The watch position, one version per watched shard, at which the current gap-free ranges started. Null while no
+     * watch is established.
+     */
     private long[] begunAt;
 
     private boolean isResting;
@@ -79,7 +86,10 @@ final class Watcher {
                 .toArray();
     }
 
-    /** Each answer is an event of its own, since a future would swallow a breach. */
+    /**
+     * Requests the next watch events. The result is handled in a separate simulation event, because a future's callback
+     * would swallow a rule violation.
+     */
     private void ask() {
         watch.nextAsync()
                 .whenComplete((events, thrown) -> simulation.after(0, () -> {
@@ -127,7 +137,10 @@ final class Watcher {
         });
     }
 
-    /** Events are in memory, so only a replica that has started again or was sent a snapshot may lack some. */
+    /**
+     * Handles a failed watch by checking that the failure is legitimate and starting a new watch. Events are kept in
+     * memory, so a replica may be missing some only after a restart or after receiving a snapshot.
+     */
     private void lost(KvException why) {
         if (isOver) {
             return;
@@ -151,10 +164,12 @@ final class Watcher {
         begunAt = null;
     }
 
-    /** Waits until it has heard of everything, in a cluster that changes no more, and ends the watch. */
+    /**
+     * Waits until the watch has delivered all events, then closes it. The cluster's data must no longer be changing.
+     */
     void end(long limitMs) {
         cluster.await("last events for " + this, this::hasAll, limitMs);
-        cluster.runFor(1); // The last events are on their way to it, and may make it rest.
+        cluster.runFor(1); // The last events are still being delivered and may make this client pause.
         cluster.await("end of the rest of " + this, this::hasAll, limitMs);
         isOver = true;
         endStretches();
@@ -171,7 +186,7 @@ final class Watcher {
                         position[place] == cluster.newest(shards[place]).version(shards[place]));
     }
 
-    // --- what it was told ---
+    // --- recorded events ---
 
     int shardOf(byte[] key) {
         return Shards.of(key, told.size());
@@ -185,12 +200,15 @@ final class Watcher {
         return stretches;
     }
 
-    /** The events of a shard, by version. */
+    /** Returns the events received for a shard, keyed by version. */
     NavigableMap<Long, Told> told(int shard) {
         return told.get(shard);
     }
 
-    /** The events of a version, which may be none; null if the version fell into a gap. */
+    /**
+     * Returns the events of a shard version, which may be an empty list, or null if the version falls into a gap
+     * between watches.
+     */
     List<KeyEvent> events(int shard, long version) {
         Told found = told.get(shard).get(version);
         if (found != null) {

@@ -30,14 +30,17 @@ class AbandonedWaitTest {
     private static final long LIMIT_MS = 60_000;
     private static final byte[] KEY = bytes("key");
 
-    /** More than two pages of a scan. */
+    /** Enough keys to fill more than two pages of a scan. */
     private static final List<String> ROWS =
             IntStream.range(1000, 1600).mapToObj(i -> "{a}" + i).toList();
 
     private KvCluster cluster;
     private KvClient client;
 
-    /** The ways to stop waiting. Virtual time does not advance meanwhile, so the future cannot complete first. */
+    /**
+     * The ways in which a caller can stop waiting for a future. Virtual time does not advance meanwhile, so the future
+     * cannot complete first.
+     */
     enum GiveUp {
         GET_TIMES_OUT,
         OR_TIMEOUT,

@@ -22,12 +22,12 @@ import kvctl.sim.Simulation;
 import kvctl.storage.MemoryDisk;
 
 /**
- * Rows of the fault matrix on whole nodes with real clients: damage, wiped data, bytes that change on their
- * way, moves and administrators that meet. Each ends with the judgement of everything that the clients saw.
+ * Tests entries of the fault matrix on simulated nodes with real clients: disk corruption, wiped data, bit flips in the
+ * network, shard migrations and concurrent admin requests. Most tests end by checking the clients' history.
  */
 class ClusterFaultsTest {
     private static final int GROUP = 1;
-    /** Longest election timeout of simulated clusters. */
+    /** The maximum election timeout of simulated clusters. */
     private static final int ET = 400;
 
     private static final long SOON_MS = 3_000;
@@ -52,13 +52,16 @@ class ClusterFaultsTest {
         load.verify();
     }
 
-    // --- what a disk may have done ---
+    // --- disk faults ---
 
     private static RaftStatus status(SimServer server) {
         return server.core().status(GROUP);
     }
 
-    /** A record below what was acknowledged is damaged, or the end of the file is gone; the leader's, too. */
+    /**
+     * Corrupts an acknowledged log record or truncates the log on each node in turn, including the leader. The node
+     * must recover the data from its peers and must not start an election until it has.
+     */
     @Seeds
     void D4_D5_whatWasDamagedOrCutIsFetchedFromOthersAndNeverVotedWith(long seed) {
         KvCluster cluster = oneGroup(seed);
@@ -91,13 +94,16 @@ class ClusterFaultsTest {
         end(cluster, load);
     }
 
-    /** An entry was on the leader's and one more disk, and that one is wiped: the third must not find a majority. */
+    /**
+     * An entry is stored only on the leader and one follower. After that follower is wiped and the leader crashes, the
+     * third node must not be able to win an election.
+     */
     @Seeds
     void D11_aWipedNodeCopiesEverythingBeforeItVotesAgain(long seed) {
         KvCluster cluster = oneGroup(seed);
         Load load = new Load(cluster, new Load.Options(1, 4, 10, 0.3, 0));
         cluster.await(load.put("k", "1"), SOON_MS);
-        cluster.runFor(500); // Nobody else believes to lead.
+        cluster.runFor(500); // Waits until only one node considers itself the leader.
         int leader = cluster.leader(GROUP);
         int wiped = leader % 3 + 1;
         int behind = wiped % 3 + 1;
@@ -126,7 +132,10 @@ class ClusterFaultsTest {
         load.verify();
     }
 
-    /** The others let it in again, each at its own time, and may do so before they tell it what has become of the cluster. */
+    /**
+     * A wiped node must rejoin as a new replica instead of bootstrapping its groups. Each peer readmits it at its own
+     * time, possibly before sending it the current cluster state.
+     */
     @Seeds
     void D19_aNodeThatIsLetInAgainBeginsNothing(long seed) {
         KvCluster cluster = oneGroup(seed);
@@ -145,7 +154,10 @@ class ClusterFaultsTest {
         end(cluster, load);
     }
 
-    /** Two of three disks are gone. The empty nodes must not begin the group anew beside the one that has everything. */
+    /**
+     * Two of three disks are wiped. The empty nodes must not bootstrap the group again while the third node still has
+     * all the data.
+     */
     @Seeds
     void D19_nodesWithEmptyDisksFoundNoSecondCluster(long seed) {
         KvCluster cluster = oneGroup(seed);
@@ -167,7 +179,10 @@ class ClusterFaultsTest {
         assertThat(cluster.server(left).storage().groups()).contains(GROUP);
     }
 
-    /** One disk comes back as it was earlier, promises and all: it was only behind. */
+    /**
+     * One disk is restored from an earlier copy, including its hard state. The node then behaves like a lagging
+     * follower and catches up.
+     */
     @Seeds
     void D20_aNodeWithADiskOfEarlierCatchesUp(long seed) {
         KvCluster cluster = oneGroup(seed);
@@ -182,7 +197,10 @@ class ClusterFaultsTest {
         end(cluster, load);
     }
 
-    /** Two of three disks come back as they were earlier, while the third node is away, which knows what came after that. */
+    /**
+     * Two of three disks are restored from earlier copies while the third node, which has the later entries, is down.
+     * Writes that the restored majority then acknowledges must survive the third node's return.
+     */
     @Seeds
     void D20_whatAMajorityWithDisksOfEarlierAcknowledgesStays(long seed) {
         KvCluster cluster = oneGroup(seed);
@@ -215,7 +233,10 @@ class ClusterFaultsTest {
         cluster.await(load.put("k", "3"), LONG_MS);
     }
 
-    /** Both histories had as many elections since, so that their terms are the same. One is longer than the other. */
+    /**
+     * After a restore, the abandoned log and the new log have had the same number of elections, so their terms are
+     * equal and only their lengths differ. They must still not be merged.
+     */
     @Seeds
     void D20_aHistoryThatEndedIsNotMixedWithOneOfTheSameTerms(long seed) {
         KvCluster cluster = oneGroup(seed);
@@ -237,7 +258,10 @@ class ClusterFaultsTest {
         assertThat(cluster.await(load.get("k"), LONG_MS).value()).isEqualTo(Load.bytes("2"));
     }
 
-    /** The third node may have more entries than the one that is left of the majority, which votes for it, and follows it no further. */
+    /**
+     * The leader of the restored majority crashes. The node with the abandoned log may have more entries than the
+     * remaining restored node, which then votes for it but must not follow it.
+     */
     @Seeds
     void D20_aHistoryThatEndedIsNotMixedWithOneThatHasLostItsLeader(long seed) {
         KvCluster cluster = oneGroup(seed);
@@ -257,7 +281,10 @@ class ClusterFaultsTest {
         assertThat(cluster.leader(GROUP)).as("%s", cluster).isNotEqualTo(third);
     }
 
-    /** All nodes but one have their disks of before the last start; both histories have elected one leader since. */
+    /**
+     * Creates two diverging logs by restoring all nodes except {@code third} to their disks from before the last start.
+     * Both logs then contain one election since the point of divergence.
+     */
     private void beginAnotherHistory(KvCluster cluster, Load load, int third) {
         cluster.await(load.put("k", "1"), SOON_MS);
         cluster.runFor(500);
@@ -279,9 +306,9 @@ class ClusterFaultsTest {
         }
     }
 
-    // --- what links may do ---
+    // --- network faults ---
 
-    /** One message of twenty comes with a flipped bit. */
+    /** One message in twenty arrives with a flipped bit. */
     @Seeds
     void A6_aFlippedBitEndsTheConnectionAndIsNeverApplied(long seed) {
         KvCluster cluster = oneGroup(seed);
@@ -298,7 +325,10 @@ class ClusterFaultsTest {
         end(cluster, load);
     }
 
-    /** Between nodes three of ten messages are lost and half come twice, late and old ones; clients lose connections. */
+    /**
+     * Between nodes, 30% of the messages are lost, half are duplicated, and some arrive late or are replayed. Clients
+     * also lose their connections.
+     */
     @Seeds
     void A5_E2_eachAppendTakesEffectOnceWhateverLinksDo(long seed) {
         KvCluster cluster = oneGroup(seed);
@@ -315,9 +345,9 @@ class ClusterFaultsTest {
         end(cluster, load);
     }
 
-    // --- processes ---
+    // --- process faults ---
 
-    /** A load on two groups that share a node, while one node after the other is killed and started again. */
+    /** Runs a workload on two groups that share a node, while the nodes are killed and restarted one at a time. */
     @Seeds
     void aRollingRestartHoldsUpClientsForAnElectionAtMost(long seed) {
         KvCluster cluster = cluster(seed, 4, 5, List.of(List.of(1, 2, 3), List.of(3, 4, 5)));
@@ -333,7 +363,7 @@ class ClusterFaultsTest {
         assertThat(load.failed() + load.unknown()).as("requests that failed").isZero();
     }
 
-    /** As the command does it: a node that is to stop hands over before. */
+    /** Restarts the nodes as the CLI does: each node transfers its leaderships before it stops. */
     @Seeds
     void aRollingRestartThatHandsOverHoldsUpNoWriteForLong(long seed) {
         KvCluster cluster = cluster(seed, 4, 3, List.of(List.of(1, 2, 3), List.of(1, 2, 3)));
@@ -362,7 +392,7 @@ class ClusterFaultsTest {
         });
     }
 
-    /** Commands ask again and again until the other one leads. */
+    /** Repeats the transfer request, as CLI commands do until the target node has become the leader. */
     @Seeds
     void handingOverToANodeThatIsDownHoldsUpNoWrite(long seed) {
         KvCluster cluster = cluster(seed, 4, 3, List.of(List.of(1, 2, 3)));
@@ -383,7 +413,7 @@ class ClusterFaultsTest {
         assertThat(writer.longestUs).isLessThan(100_000);
     }
 
-    /** Puts one value after the other. */
+    /** A client that sends puts back to back and records the number of failures and the highest latency. */
     private static final class Writer {
         private final KvCluster cluster;
         private final KvClient client;
@@ -425,11 +455,12 @@ class ClusterFaultsTest {
         return longest;
     }
 
-    // --- moves ---
+    // --- shard migrations ---
 
     /**
-     * A read waits for its round when its leader stands still, and another comes meanwhile; the shard moves and is written
-     * elsewhere. The first read began before that and may still be answered as it was then; the second one must not.
+     * A read is waiting for its leadership confirmation round when the leader is paused. The shard then migrates and is
+     * overwritten in its new group, and a second read reaches the paused leader. The first read started before the
+     * write and may return the old value, but the second one must not.
      */
     @Seeds
     void C5_aReadInAPausedLeaderIsNotAnsweredFromAShardThatHasMoved(long seed) {
@@ -478,7 +509,7 @@ class ClusterFaultsTest {
         }
     }
 
-    /** Each group gives what the other one takes, again and again; nobody waits for somebody who waits for him. */
+    /** Two groups repeatedly migrate shards to each other, and must never deadlock. */
     @Seeds
     void G7_twoGroupsThatSwapShardsAllTheTimeNeverWaitForEachOther(long seed) {
         KvCluster cluster = cluster(seed, 2, 6, List.of(List.of(1, 2, 3), List.of(4, 5, 6)));
@@ -494,7 +525,10 @@ class ClusterFaultsTest {
         end(cluster, load);
     }
 
-    /** Both want to make configuration 2, and the leader who should decide is killed about then. */
+    /**
+     * Two admin clients both try to create configuration 2, and the controller's leader is killed at about the same
+     * time.
+     */
     @Seeds
     void G3_oneOfTwoAdministratorsWinsAndWhoeverLeadsFinishes(long seed) {
         for (int afterUs : new int[] {300, 900, 2_000, 4_000}) {
@@ -523,7 +557,10 @@ class ClusterFaultsTest {
         }
     }
 
-    /** Who won and whose leader was lost may not know it; who lost never hears that he won. */
+    /**
+     * Asserts that the response to a configuration change is truthful. The winner may get an unknown outcome if the
+     * leader crashed, but the loser must never be told that it succeeded.
+     */
     private static void assertTold(CompletableFuture<Response.Reconfigured> asked, boolean won) {
         KvException why = asked.handle((made, thrown) -> thrown == null ? null : KvClient.failure(thrown))
                 .join();

@@ -13,11 +13,12 @@ import kvctl.sim.SeedRange;
 import org.junit.jupiter.api.Test;
 
 /**
- * Many seeds of a whole cluster: groups join and leave and shards move under clients, and under every fault the simulator
- * knows. {@link SeedRange#asked} says how to run others; one alone prints its trace.
+ * Runs many seeds of the whole-cluster simulation, in which groups join and leave and shards migrate under client load
+ * and every kind of fault. See {@link SeedRange#asked} for how to select other seeds. Running a single seed prints its
+ * trace.
  */
 class ClusterSeedsTest {
-    /** The first of them find every planted bug of {@code mutants.txt} but one. */
+    /** The default number of seeds. These seeds detect all but one of the injected bugs in {@code mutants.txt}. */
     private static final int SEEDS = 120;
 
     @Test
@@ -60,7 +61,7 @@ class ClusterSeedsTest {
                 .hasSize(5);
     }
 
-    /** The smallest and the largest cluster that may be asked for, and the one that everybody asks for. */
+    /** Covers the extremes of the allowed cluster sizes and a typical size. */
     @Test
     void theSizeIsTheOneAskedForAndTheReplayAsksForItToo() {
         for (ClusterSize shape :
@@ -82,7 +83,10 @@ class ClusterSeedsTest {
         assertThat(ClusterRun.run(17).report()).contains("kvctl simulate --trace --seed 17");
     }
 
-    /** So a schedule that was shortened shows what the seed itself did, and nothing else. */
+    /**
+     * Replaying the full fault schedule must reproduce the run exactly, so that a shrunk schedule contains only faults
+     * of the original run.
+     */
     @Test
     void allThatASeedDidDoneAgainIsTheSameRun() {
         for (long seed = 5_000; seed < 5_005; seed++) {
@@ -122,7 +126,10 @@ class ClusterSeedsTest {
         assertThat(one.counts().get(4)).hasToString("1 faults");
     }
 
-    /** So all places that tell of operations and faults do so. */
+    /**
+     * Asserts that every operation and every fault kind was counted, which shows that all of them report to the
+     * coverage tracker.
+     */
     private static void assertEveryOperationAndEveryFaultIsCounted(Coverage coverage) {
         for (Coverage.Operation operation : Coverage.Operation.values()) {
             assertThat(Coverage.FAULTS.stream().mapToLong(fault -> coverage.runs(operation, fault)))

@@ -8,6 +8,7 @@ import kvctl.raft.Message;
 import kvctl.sim.Fault.Kind;
 import org.junit.jupiter.api.Test;
 
+/** Tests how {@link CoverageTracker} detects overlaps between operations and faults. */
 class CoverageTrackerTest {
     private final CoverageTracker run = new CoverageTracker();
 
@@ -44,7 +45,7 @@ class CoverageTrackerTest {
         assertThat(met(Operation.PUT)).as("the first one is still under way").contains(Kind.PAUSE);
     }
 
-    /** Starting the process again is not the end of it: what it promised is still forgotten. */
+    /** Restarting the process does not end a rollback fault, because the acknowledged writes are still missing. */
     @Test
     void aRollbackIsInForceUntilItsReplicasHaveRecovered() {
         run.begins(Kind.ROLLBACK);

@@ -12,8 +12,9 @@ import kvctl.raft.RaftStatus;
 import kvctl.sim.Simulation;
 
 /**
- * A disk comes back without its last commits: the node has lost a group that it has promised something, and knows so by
- * the map and the promises, which are kept elsewhere (HAZARDS D4).
+ * Tests recovery from a disk that loses its most recent commits. The node can lose an entire group in which it has
+ * voted or acknowledged entries. It detects this from the shard map and the hard state, which are stored separately
+ * (HAZARDS D4).
  */
 class ForgottenCommitsTest {
     private static final int GROUP = 2;
@@ -28,7 +29,10 @@ class ForgottenCommitsTest {
                 .orElseThrow();
     }
 
-    /** Seed 11579: one replica had caught up and counted, forgot that in a crash, and with a second one there was no leader. */
+    /**
+     * A replica that has finished recovering must still count as recovered after another crash. Seed 11579 showed that
+     * otherwise, with a second recovering replica, the group cannot elect a leader.
+     */
     @Seeds
     void D4_aReplicaThatCountsAgainDoesSoAfterEveryCrash(long seed) {
         Topology topology =

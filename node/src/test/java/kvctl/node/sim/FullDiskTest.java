@@ -17,7 +17,7 @@ import kvctl.protocol.Txn;
 import kvctl.sim.Simulation;
 import org.junit.jupiter.api.Test;
 
-/** Disks fill up: nothing is lost, nobody stops, and nothing needs a restart (HAZARDS D12). */
+/** Tests that full disks cause no data loss, crash no node and need no restart to recover from (HAZARDS D12). */
 class FullDiskTest {
     private static final long SOON_MS = 3_000;
     private static final long LITTLE = DiskWatermarks.LITTLE_DISK_BYTES - 1;
@@ -39,7 +39,8 @@ class FullDiskTest {
 
     private void room(long bytes, int... nodeIds) {
         IntStream.of(nodeIds).forEach(id -> cluster.server(id).disk().room(bytes));
-        cluster.runFor(100); // Nodes look once a turn, and tell the others.
+        // Nodes check their free disk space once per event-loop iteration and then report it to their peers.
+        cluster.runFor(100);
     }
 
     private void put(String value) {

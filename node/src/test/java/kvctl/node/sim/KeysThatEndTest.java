@@ -20,7 +20,7 @@ import kvctl.protocol.Txn;
 import kvctl.sim.Simulation;
 import org.junit.jupiter.api.Test;
 
-/** Times to live and watches in a whole cluster, one situation at a time. */
+/** Tests TTLs and watches in a simulated cluster, with one scripted scenario per test. */
 class KeysThatEndTest {
     private static final int SHARDS = 4;
     private static final long LIMIT_MS = 60_000;
@@ -204,7 +204,7 @@ class KeysThatEndTest {
         });
     }
 
-    /** The moment at which a client that asks all the time first finds the key gone. */
+    /** Polls the key until it no longer exists, and returns the virtual time at which it was first found missing. */
     private long goneAtMs(byte[] key) {
         while (await(client.getAsync(key)).done()) {
             cluster.runFor(20);

@@ -14,8 +14,8 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Every leader that takes part in a move is lost at every step of it, in every way; each time the move must be completed by
- * whoever leads then, and nothing may be lost or doubled (HAZARDS G12).
+ * Takes out each leader that is involved in a shard migration, at every migration step and with every kind of failure.
+ * The next leader must always complete the migration, and no write may be lost or duplicated (HAZARDS G12).
  */
 class KilledLeaderTest {
     private static final int SHARD = 1;
@@ -23,36 +23,36 @@ class KilledLeaderTest {
     private static final int VALUE_BYTES = 20_000;
     private static final long COMPLETE_MS = 20_000;
 
-    /** Whose leader it is. */
+    /** The group whose leader fails. */
     enum Victim {
         SOURCE,
         TARGET,
         CONTROLLER
     }
 
-    /** What the move has just done. */
+    /** The migration step right after which the leader fails. */
     enum Step {
-        /** The source's copy entry is applied. */
+        /** The source group has applied the log entry that starts the copy. */
         COPY_BEGUN,
-        /** Some rows are installed. */
+        /** The target group has installed some of the rows. */
         ROWS_UNDER_WAY,
-        /** The source serves no more. */
+        /** The source group has stopped serving the shard. */
         FROZEN,
-        /** The target serves, the controller does not know. */
+        /** The target group serves the shard, but the controller has not recorded that yet. */
         INSTALLED,
-        /** The controller knows, the source still has the rows. */
+        /** The controller has recorded the migration, but the source group has not deleted the rows yet. */
         MOVED
     }
 
-    /** What becomes of the leader. */
+    /** The way in which the leader fails. */
     enum Fate {
-        /** It stays away until the move is complete. */
+        /** The leader crashes and stays down until the migration is complete. */
         DEAD,
-        /** It is back at once. */
+        /** The leader crashes and restarts immediately. */
         RESTARTED,
-        /** It stands still and comes back as a leader that was deposed. */
+        /** The leader is paused, and resumes after it has been deposed. */
         PAUSED,
-        /** It hears nobody and nobody hears it, for a while. */
+        /** The leader is temporarily partitioned from all other nodes. */
         CUT_OFF
     }
 
@@ -97,7 +97,7 @@ class KilledLeaderTest {
         assertThat(load.done()).isGreaterThan(VALUES + 20);
     }
 
-    /** Waits for the step and takes the leader out in the same instant. */
+    /** Waits for a migration step and makes the chosen leader fail at that same virtual instant. */
     private static final class Trap {
         private final KvCluster cluster;
         private final Victim whose;

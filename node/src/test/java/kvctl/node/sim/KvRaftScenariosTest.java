@@ -7,8 +7,9 @@ import kvctl.node.topology.Topology;
 import kvctl.sim.Simulation;
 
 /**
- * Of the replicated store's scenarios of the MIT 6.5840 course the one that looks into nodes. The others are cases of
- * {@code kvctl verify}, which the tests of cli run on virtual time.
+ * The one kvraft scenario of the MIT 6.5840 course that needs to inspect node internals. The other scenarios are cases
+ * of {@code kvctl verify}, which the tests of the cli module run on virtual time. The test method has the name of the
+ * course's test.
  */
 class KvRaftScenariosTest {
     private static final int GROUP = 1;
