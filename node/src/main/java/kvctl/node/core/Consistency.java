@@ -12,8 +12,9 @@ import kvctl.raft.MultiRaft;
 import kvctl.raft.ReadFreshness;
 
 /**
- * Reads that ask for something else than the leader's linearizable answer, and writes that the leader may acknowledge alone:
- * because a request says so, or because the topology does. One thread uses it: the node's loop.
+ * Implements the non-default consistency levels: stale, lease and follower reads, and writes that the leader
+ * acknowledges without waiting for a quorum. A request can select a level; otherwise the topology's default applies.
+ * Only the node's event loop thread uses this class.
  */
 final class Consistency {
     private final MultiRaft turn;
@@ -38,24 +39,36 @@ final class Consistency {
         return pending.freshness() == null ? usualRead : pending.freshness();
     }
 
-    /** The leader answers, and asks a majority first. */
+    /**
+     * Returns whether the request is an ordinary linearizable read, which the leader serves after confirming its
+     * leadership with a majority.
+     */
     boolean isPlain(PendingRequest pending) {
         Freshness wanted = wanted(pending);
         return wanted.level() == Level.LINEARIZABLE && !wanted.here();
     }
 
-    /** The asked replica itself answers a request for keys, whether it leads or not. */
+    /**
+     * Returns whether the request is a key operation that the local replica serves itself, even if it is not the
+     * leader.
+     */
     private boolean isHere(PendingRequest pending) {
         boolean ofKeys = pending.request().op() != null;
         return ofKeys && (wanted(pending).here() || wanted(pending).level() == Level.STALE);
     }
 
-    /** The write is acknowledged as soon as it is on the leader's own disk, unless it may have no effect. */
+    /**
+     * Returns whether the write is acknowledged as soon as it is on the leader's disk. That requires
+     * {@link Ack#LEADER}, and the write must be certain to take effect.
+     */
     boolean isByLeaderAlone(PendingRequest pending, Request.Write write, KvMachine machine, int shardId) {
         return (pending.ack() == null ? usualAck : pending.ack()) == Ack.LEADER && machine.isSure(write, shardId);
     }
 
-    /** A read that is not {@linkplain #isPlain plain}. */
+    /**
+     * Starts a stale, lease or follower read, that is, any read that is not a
+     * {@linkplain #isLinearizableLeaderRead linearizable leader read}.
+     */
     void read(RequestCallback waiting, long nowMs) {
         int groupId = waiting.groupId();
         Freshness wanted = wanted(waiting.pending());
@@ -77,7 +90,11 @@ final class Consistency {
         }
     }
 
-    /** Says of an answer what it promises, if that is less than to be linearizable (HAZARDS C10). */
+    /**
+     * Wraps the response of a stale or lease read so that it states its weaker consistency level (HAZARDS C10). Rejects
+     * a stale read if the replica has not reached the requested minimum version. All other responses are returned
+     * unchanged.
+     */
     Response answer(RequestCallback waiting, int shardId, Response answer, long nowMs) {
         if (waiting.relaxedTo() == null || answer instanceof Refused) {
             return answer;
@@ -94,12 +111,14 @@ final class Consistency {
         return new Response.Relaxed(waiting.relaxedTo(), answer, machine.lastAppliedTerm(), recency.heardMs(), version);
     }
 
-    /** A read has failed because this replica does not lead, or not any more. */
+    /** Builds the rejection for a read that failed because this replica is not, or is no longer, the leader. */
     Refused notLeader(RequestCallback waiting, long nowMs) {
         return isHere(waiting.pending()) ? tooOld(waiting, nowMs) : leaders.notLeader(waiting.groupId());
     }
 
-    /** This replica's leader did not say how fresh it has to be. */
+    /**
+     * Builds the rejection for a local read that failed because no leader told this replica how far it must catch up.
+     */
     Refused tooOld(RequestCallback waiting, long nowMs) {
         ReadFreshness recency = turn.recency(waiting.groupId(), nowMs);
         String known;

@@ -26,9 +26,11 @@ import kvctl.raft.RaftStatus;
 import kvctl.storage.Storage;
 
 /**
- * All that a node decides: its replicas, what they serve, who owns which shard, and the moves. No threads, clocks, dice or
- * sockets of its own, so that it runs the same in a process and in the simulator. The caller's loop is that of {@link
- * MultiRaft}: everything that has come, {@link #prepare}, {@link #save}, {@link #finish}. Not thread-safe, except {@link #map}.
+ * The deterministic core of a node: its replicas, request handling, the shard map and shard migrations. It has no
+ * threads, clocks, random source or sockets of its own, so it runs identically in a real process and in the simulator.
+ *
+ * <p>The caller drives the same loop as for {@link MultiRaft}: pass in all pending input, then call {@link #prepare},
+ * {@link #save} and {@link #finish}. Not thread-safe, except for {@link #map} and {@link #hasLed}.
  */
 public final class Core {
     private final int nodeId;
@@ -49,69 +51,80 @@ public final class Core {
 
     private long toldRevision = -1;
 
-    /** To the other nodes: messages of replicas, and notes. */
+    /** The transport to the other nodes, which carries Raft messages and control messages. */
     public interface Links extends Outbox, ControlSender {
-        /** Bytes that may wait for a peer before entries and snapshot chunks for it are dropped. */
+        /**
+         * The number of bytes that may be queued for a peer before further log entries and snapshot chunks for that
+         * peer are dropped.
+         */
         long LOG_QUEUE_BYTES = 8 << 20;
 
-        /** Another node knows this one by another disk, or did so before it let it in. */
+        /**
+         * Returns whether a peer rejects this node because it remembers the node with a different disk, or did so
+         * before it readmitted the node.
+         */
         default boolean isRefused() {
             return false;
         }
 
-        /** This node and the other one have let each other in with their first disks, which each remembers. */
+        /**
+         * Returns whether this node and the given node have accepted each other with their original disks. Each of them
+         * remembers the other's disk.
+         */
         default boolean hasMet(int nodeId) {
             return true;
         }
 
         /**
-         * Which nodes there are has changed, or which disks they have.
+         * Notifies the transport that the set of nodes or their disk incarnations have changed.
          *
-         * @param isOutside this node has no part in the cluster with the disk that it has, and holds nothing of it
+         * @param isUnadmitted true if this node has not been admitted to the cluster with its current disk, and holds
+         *     no cluster data
          */
         default void know(List<ShardMap.Node> nodes, SortedMap<Integer, Long> incarnations, boolean isOutside) {}
     }
 
     /**
-     * The surroundings of a node.
+     * The dependencies through which the core accesses the outside world.
      *
-     * @param random dice of the election timeouts
-     * @param facts of the process, for answers about its status
+     * @param random the random source for election timeouts
+     * @param processInfo supplies the process details for status responses
      */
     public record Ports(Storage storage, Links links, SplittableGenerator random, Supplier<Facts> facts) {}
 
     /**
-     * The state of a process; bytes are 0 where they can't be read.
+     * Details of the node's process, for status responses. A byte count is 0 if it cannot be determined.
      *
-     * @param otherBytes what is in the data directory beside the logs and tables
-     * @param faults ids of those in force
-     * @param version the release that it runs
+     * @param otherBytes the size of the data directory, excluding logs and tables
+     * @param faults the ids of the active injected faults
+     * @param version the kvctl release that the process runs
      */
     public record Facts(long pid, long uptimeMs, long otherBytes, long rssBytes, List<String> faults, String version) {
-        /** Of a sound one. */
+        /** Describes a process that has no active faults and an empty release version. */
         public Facts(long pid, long uptimeMs, long otherBytes, long rssBytes) {
             this(pid, uptimeMs, otherBytes, rssBytes, List.of(), "");
         }
     }
 
     /**
-     * Starts the node's replicas from what is stored.
+     * Creates the core and starts the node's replicas from storage.
      *
-     * @param nodeId of one of the topology's nodes
-     * @param nowMs now, on the clock that the replicas are given
+     * @param nodeId the id of one of the topology's nodes
+     * @param nowMs the current time on the replica clock
      */
     public Core(Topology topology, int nodeId, Ports ports, long nowMs) {
         this(topology, nodeId, MigrationLimits.DEFAULT, ports, nowMs);
     }
 
-    /** As the other one, with moves cut in another way; for simulations. */
+    /** Creates the core with custom limits for shard migrations, for use in simulations. */
     public Core(Topology topology, int nodeId, MigrationLimits pace, Ports ports, long nowMs) {
         this.nodeId = nodeId;
         this.storage = ports.storage();
         if (storage.facts().get(ShardMapCache.FACT) == null
                 && storage.groups().stream().anyMatch(groupId -> storage.replica(groupId) != 0)) {
+            // Without the stored map, the node would delete these replicas and start them again empty (HAZARDS D11).
             throw storage.forgot(
-                    ShardMapCache.FACT); // It would delete these replicas, and begin them anew (HAZARDS D11).
+                    ShardMapCache.FACT);
         }
         this.links = ports.links();
         Topology.Node self = topology.node(nodeId);
@@ -133,7 +146,10 @@ public final class Core {
         followController(nowMs);
     }
 
-    /** A message that another node has no room for is not sent: to Raft that is a loss like others (HAZARDS D12). */
+    /**
+     * Sends a Raft message unless the recipient has no disk space for it. Raft treats such a drop like any other
+     * message loss (HAZARDS D12).
+     */
     private void send(int groupId, int to, Message message) {
         if (room.sends(to, message)) {
             witness.send(groupId, to, message);
@@ -141,7 +157,10 @@ public final class Core {
         }
     }
 
-    /** So much time has passed, or may have, that {@code nowMs} does not count; before what has come is passed in. */
+    /**
+     * Reports that up to {@code ms} milliseconds have passed that the replica clock did not count. Call it before
+     * passing in the iteration's input.
+     */
     public void skip(long ms) {
         turn.skip(ms);
     }
@@ -151,16 +170,16 @@ public final class Core {
         router.versionFloor().setFloor(floor);
     }
 
-    // --- what has come ---
+    // --- Input ---
 
-    /** A message of another node's replica. */
+    /** Processes a Raft message from another node's replica. */
     public void receive(int groupId, int from, Message message, long nowMs) {
         if (room.takes(message)) {
             turn.receive(groupId, from, message, nowMs);
         }
     }
 
-    /** A note of another node. */
+    /** Processes a control message from another node. */
     public void receive(int from, ControlMessage note, long nowMs) {
         if (note instanceof ControlMessage.MapWanted wanted) {
             directory.answer(from, wanted);
@@ -176,22 +195,22 @@ public final class Core {
     }
 
     /**
-     * A client's request; it is answered now or at the end of a turn.
+     * Handles a client request. The response is sent immediately or at the end of an event-loop iteration.
      *
-     * @param realMs now, on the clock of the request's deadline
+     * @param realMs the current time on the clock that the request's deadline refers to
      */
     public void take(PendingRequest pending, long realMs, long nowMs) {
         router.take(pending, realMs, nowMs);
     }
 
-    /** The group that is asked for a key. */
+    /** Returns the id of the group to which requests for the key are routed. */
     public int groupOf(byte[] key) {
         return router.groupOf(key);
     }
 
-    // --- the turn ---
+    // --- Event-loop iteration ---
 
-    /** Fires timers and sends what promises nothing that is not durable yet. */
+    /** Fires due timers and sends the messages that do not depend on unsaved state. */
     public void prepare(long nowMs) {
         router.now(nowMs);
         room.look(storage.freeBytes(), directory.map(), nowMs);
@@ -199,27 +218,36 @@ public final class Core {
         turn.prepare(nowMs);
     }
 
-    /** See {@link MultiRaft#hasUntoldCommits}. */
+    /**
+     * Returns whether a local leader has committed entries that it has not announced to its followers yet. See
+     * {@link MultiRaft#hasUntoldCommits}.
+     */
     public boolean hasUntoldCommits() {
         return turn.hasUntoldCommits();
     }
 
-    /** See {@link MultiRaft#tellCommits}; before {@link #prepare}. */
+    /**
+     * Makes the local leaders announce their new commit indexes in this iteration. Call it before {@link #prepare}. See
+     * {@link MultiRaft#tellCommits}.
+     */
     public void tellCommits(long nowMs) {
         turn.tellCommits(nowMs);
     }
 
-    /** True if {@link #save} will write. */
+    /** Returns whether {@link #save} has anything to write. */
     public boolean hasSaves() {
         return turn.hasSaves();
     }
 
-    /** Makes everything durable that the rest of this turn stands on. */
+    /** Persists all state that the rest of this event-loop iteration depends on. */
     public void save() {
         turn.save();
     }
 
-    /** Sends what had to wait for the disk, applies, answers, and takes the moves on. */
+    /**
+     * Sends the messages that had to wait for {@link #save}, applies committed entries, responds to clients, and
+     * advances shard migrations and membership changes.
+     */
     public void finish(long nowMs) {
         router.now(nowMs);
         turn.finish(nowMs);
@@ -246,14 +274,17 @@ public final class Core {
         }
     }
 
-    /** Does what the map and the roster say of this node. */
+    /** Brings the local replicas and peer links in line with the current shard map and desired membership. */
     private void obey(long nowMs) {
         groups.follow(directory.map(), directory.roster(), nowMs);
         links.know(groups.neighbours(directory.map()), directory.roster().incarnations(), !groups.isKnown());
         leaders.refreshMap();
     }
 
-    /** The controller's leader tells all nodes of each change, and a new leader what it has found. */
+    /**
+     * Broadcasts the shard map if this node leads the controller group and either the map has changed or the node has
+     * just become the leader.
+     */
     private void tellIfLeading() {
         boolean leads = groups.controller() != null && turn.leaderId(ShardMap.CONTROLLER) == nodeId;
         if (leads && (!ledController || directory.map().revision() != toldRevision)) {
@@ -263,21 +294,24 @@ public final class Core {
         ledController = leads;
     }
 
-    /** When to run the next turn if nothing comes; may be in the past. */
+    /** Returns the time at which the next event-loop iteration must run if no input arrives. It may be in the past. */
     public long nextDeadlineMs() {
         long movesMs = Math.min(migrator.nextDeadlineMs(), membership.nextDeadlineMs());
         return Math.min(nextTimerMs(), Math.min(movesMs, router.nextDeadlineMs()));
     }
 
-    /** The same without the moves and the ends of keys: timers that may fire a little late. */
+    /**
+     * Returns the earliest deadline of the timers that may fire slightly late. Unlike {@link #nextDeadlineMs}, it
+     * ignores migrations, membership changes and key expiry.
+     */
     public long nextTimerMs() {
         return Math.min(turn.nextDeadlineMs(), Math.min(directory.nextDeadlineMs(), router.nextTimerMs()));
     }
 
-    /** Housekeeping, about every second. */
+    /** Performs periodic housekeeping. Call it about once a second. */
     public void maintain(long nowMs) {
         if (room.givesUpSnapshots()) {
-            turn.dropReceived(); // The half that is here may be what the other half has no room for.
+            turn.dropReceived(); // A partial snapshot may occupy the very space that its remaining chunks need.
         }
         views.expire(nowMs);
         storage.maintain(nowMs);
@@ -288,26 +322,28 @@ public final class Core {
         }
     }
 
-    /** Fails all requests that wait; no answer is given afterwards (HAZARDS A9). */
+    /** Fails all pending requests. No response is sent after this method returns (HAZARDS A9). */
     public void stop() {
         turn.stop();
         router.stop();
         views.close();
     }
 
-    // --- what people and the loop ask ---
+    // --- Queries for status output and for the event loop ---
 
-    /** The newest shard map with the leaders that are known here. May be called by any thread. */
+    /** Returns the latest shard map, including the leaders that this node knows. May be called from any thread. */
     public ShardMap map() {
         return leaders.map();
     }
 
-    /** This node leads the group, or has led it since it started. May be called by any thread. */
+    /**
+     * Returns whether this node leads the group or has led it since the node started. May be called from any thread.
+     */
     public boolean hasLed(int groupId) {
         return leaders.hasLed(groupId);
     }
 
-    /** Takes the leaders that are known now into the map; to be called when they have changed. */
+    /** Copies the currently known leaders into the published shard map. Call it whenever a leader has changed. */
     public void refreshMap() {
         leaders.refreshMap();
     }
@@ -328,54 +364,60 @@ public final class Core {
         return leaders.leads(groupId);
     }
 
-    /** Refuses a request that was never begun, because the node stops. */
+    /** Rejects a request that was never started because the node is shutting down. */
     public void refuseAtStop(PendingRequest pending) {
         router.refuseAtStop(pending);
     }
 
-    /** The answer to requests about faults where none are obeyed; a node that obeys them has answered at its door. */
+    /**
+     * Builds the rejection of a fault-injection request for a node that does not allow faults. A node that allows them
+     * handles such requests before they reach the core.
+     */
     public static Response.Refused obeysNoFaults(String name) {
         String message = "%s does not allow faults. Put 'faults: true' under 'node:' in the topology, and restart the "
                 + "node.";
         return new Response.Refused(Response.Code.BAD_REQUEST, message.formatted(name), 0);
     }
 
-    /** Ids of the groups with a replica here, in order. */
+    /** Returns the ids of the groups that have a replica on this node, in ascending order. */
     public List<Integer> groups() {
         return turn.groups();
     }
 
-    /** A copy of a replica's state. */
+    /** Returns a copy of the Raft state of the group's local replica. */
     public RaftStatus status(int groupId) {
         return turn.status(groupId);
     }
 
-    /** Its replicas with their logs, for who watches them. */
+    /** Returns diagnostics for each local replica, including a summary of its log. */
     public List<NodeSight.Replica> sight(long nowMs) {
         return report.sight(nowMs);
     }
 
-    /** Has each message that leaves this node shown to somebody first. */
+    /** Sets an observer that sees each outgoing Raft message before it is sent. */
     public void show(Outbox newWitness) {
         witness = newWitness;
     }
 
-    /** The state machine of a group's replica here; null if there is none. */
+    /** Returns the state machine of the group's local replica, or null if there is none. */
     public KvMachine machine(int groupId) {
         return groups.machines().get(groupId);
     }
 
-    /** The controller's replica here; null if there is none. */
+    /** Returns the state machine of the local controller replica, or null if there is none. */
     public Controller controller() {
         return groups.controller();
     }
 
-    /** The room on the node's own disk. */
+    /** Returns the free-space level of this node's disk. */
     public DiskWatermarks.Level room() {
         return room.of(nodeId);
     }
 
-    /** Hands every leadership to the follower that is closest behind; returns the groups concerned. */
+    /**
+     * Starts a leadership transfer to the most up-to-date follower in every group that this node leads, and returns the
+     * ids of the groups in which a transfer was started.
+     */
     public List<Integer> handOver(long nowMs) {
         return handOver(DiskWatermarks.Level.NONE, nowMs);
     }

@@ -9,9 +9,15 @@ import kvctl.node.kv.ShardClocks;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
 
-/** Proposes the entries by which keys end while nobody writes, in the groups that this node leads. One thread uses it: the node's loop. */
+/**
+ * Expires keys on time even when no client writes, by proposing tick entries in the groups that this node leads. A tick
+ * entry advances a shard's clock and deletes expired rows. Only the node's event loop thread uses this class.
+ */
 final class ExpiryScheduler {
-    /** The rows that one round of a group deletes. A pause follows, at least as long as the round: clients keep the node (HAZARDS T3). */
+    /**
+     * The maximum number of expired rows that one round of ticks deletes in a group. Each round is followed by a pause
+     * as long as the round took, within the limits below, so that expiry does not starve clients (HAZARDS T3).
+     */
     private static final int ROUND_ROWS = 64;
 
     private static final long LEAST_PAUSE_MS = 5;
@@ -24,10 +30,10 @@ final class ExpiryScheduler {
     private final Map<Integer, Round> rounds = new HashMap<>();
     private long nextMs = Long.MAX_VALUE;
 
-    /** An entry was proposed that only the next turn sends. */
+    /** True if a tick was proposed that only the next event-loop iteration will send. */
     private boolean hasProposed;
 
-    /** The ticks of a group that are under way. */
+    /** Tracks a group's in-flight tick proposals and the earliest time for its next round of ticks. */
     private final class Round implements CompletionCallback {
         int underWay;
         long beganMs;
@@ -45,14 +51,19 @@ final class ExpiryScheduler {
         }
     }
 
-    /** @param hasRoom whether a group that is led here can commit a small entry (HAZARDS D12) */
+    /**
+     * Creates an expiry scheduler for the node's groups.
+     *
+     * @param hasDiskSpace tests whether a group that this node leads has the disk space to commit a small entry
+     *     (HAZARDS D12)
+     */
     ExpiryScheduler(MultiRaft turn, ReplicaManager groups, IntPredicate hasRoom) {
         this.hasRoom = hasRoom;
         this.turn = turn;
         this.groups = groups;
     }
 
-    /** Proposes the ticks that are due, at the end of each turn. */
+    /** Proposes the tick entries that are due. Called at the end of each event-loop iteration. */
     void tick(long nowMs) {
         nextMs = Long.MAX_VALUE;
         for (Map.Entry<Integer, KvMachine> each : groups.machines().entrySet()) {
@@ -66,7 +77,7 @@ final class ExpiryScheduler {
         hasProposed = false;
     }
 
-    /** @return when the group is to be looked at again */
+    /** Starts a round of ticks in the group if one is due, and returns the time at which to check the group again. */
     private long tick(int groupId, ShardClocks clocks, long dueMs, long nowMs) {
         Round round = round(groupId);
         if (round.underWay > 0) {
@@ -92,9 +103,10 @@ final class ExpiryScheduler {
     }
 
     /**
-     * Has a key end before it is read, if its time has come and no entry says so yet.
+     * Proposes a tick that expires the key before it is read, if its TTL has elapsed and no log entry has expired it
+     * yet.
      *
-     * @return false if there is no need: the waiter hears nothing
+     * @return false if no tick was proposed, in which case the callback is never invoked
      */
     boolean endFirst(int groupId, int shardId, byte[] key, CompletionCallback waiter) {
         boolean isNeeded = isOverdue(groupId, shardId, key);
@@ -104,7 +116,10 @@ final class ExpiryScheduler {
         return isNeeded;
     }
 
-    /** The same before a write that has no stamp of its own, and follows in the log. */
+    /**
+     * Proposes a tick that expires the key if its TTL has elapsed. Call it before proposing a write that has no
+     * timestamp of its own, so that the tick precedes the write in the log.
+     */
     void endFirst(int groupId, int shardId, byte[] key) {
         if (isOverdue(groupId, shardId, key)) {
             Round round = round(groupId);
@@ -118,9 +133,10 @@ final class ExpiryScheduler {
     }
 
     /**
-     * Gives a shard its first stamp. From then on its latest events move with it, which older releases could not read.
+     * Proposes a shard's first timestamp if it has none yet. From then on, the shard's recent events migrate with it,
+     * in a format that older releases cannot read.
      *
-     * @return false if there is no need: the waiter hears nothing
+     * @return false if no tick was proposed, in which case the callback is never invoked
      */
     boolean begin(int groupId, int shardId, CompletionCallback waiter) {
         boolean isNeeded = !clocks(groupId).isTimed(shardId)

@@ -14,11 +14,14 @@ import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
 
 /**
- * The leaders of groups, as far as this node knows, and the replicas that could lead. One thread uses it: the node's loop;
- * only {@link #map} and {@link #hasLed} may be called by others.
+ * Tracks the leader of each group as far as this node knows it, and selects followers for leadership transfers. Only
+ * the node's event loop thread uses this class, except that any thread may call {@link #map} and {@link #hasLed}.
  */
 final class Leaders {
-    /** Entries that a follower may lack to be handed leadership: nothing is proposed until it has them. */
+    /**
+     * The maximum number of entries by which the target of a leadership transfer may lag. The limit exists because
+     * proposals are blocked until the target has caught up.
+     */
     private static final long LITTLE_LAG = 10_000;
 
     private final Topology.Node self;
@@ -28,7 +31,11 @@ final class Leaders {
     private volatile Set<Integer> led = Set.of();
     private volatile ShardMap map;
 
-    /** @param newest map that this node knows, without leaders */
+    /**
+     * Creates a leader tracker for this node.
+     *
+     * @param latestMap supplies the latest shard map that this node knows, without leader hints
+     */
     Leaders(Topology.Node self, MultiRaft turn, DiskWatermarks room, Supplier<ShardMap> newest) {
         this.self = self;
         this.turn = turn;
@@ -37,17 +44,17 @@ final class Leaders {
         this.map = newest.get();
     }
 
-    /** The shard map with the leaders this node knew last. */
+    /** Returns the shard map with the leaders as of the last {@link #refreshMap}. */
     ShardMap map() {
         return map;
     }
 
-    /** This node leads the group, or has led it since it started. */
+    /** Returns whether this node leads the group or has led it since the node started. */
     boolean hasLed(int groupId) {
         return led.contains(groupId);
     }
 
-    /** Takes the newest map and the leaders that are known now into what clients get. */
+    /** Rebuilds the shard map that clients receive from the latest map and the currently known leaders. */
     void refreshMap() {
         Map<Integer, Integer> leaders = new TreeMap<>();
         turn.groups().forEach(groupId -> leaders.put(groupId, turn.leaderId(groupId)));
@@ -69,18 +76,18 @@ final class Leaders {
         return nodeId == 0 ? "unknown" : map.nodeName(nodeId);
     }
 
-    /** This node leads the group. */
+    /** Returns whether this node is the group's leader. */
     boolean leads(int groupId) {
         return turn.leaderId(groupId) == self.id();
     }
 
-    /** Id of the other node that leads the group; 0 if none is known. */
+    /** Returns the id of the group's leader, or 0 if the leader is unknown or is this node. */
     int leadsElsewhere(int groupId) {
         int leaderId = turn.leaderId(groupId);
         return leaderId == self.id() ? 0 : leaderId;
     }
 
-    /** The answer to a client that has to ask another node. */
+    /** Builds the {@code NOT_LEADER} rejection that redirects a client to another node. */
     Response.Refused notLeader(int groupId) {
         int hint = leadsElsewhere(groupId);
         String who = hint == 0 ? "no leader is known." : nodeName(hint) + " does.";
@@ -89,11 +96,11 @@ final class Leaders {
     }
 
     /**
-     * The follower to hand leadership to, which answers and lacks little; null if there is none, or this replica does not
-     * lead.
+     * Selects the target of a leadership transfer: a responsive follower whose log is nearly up to date. Returns null
+     * if there is none, or if this replica is not the leader.
      *
-     * @param needed how much room it must have
-     * @param preferred id of the one that is taken if it can be; 0: none
+     * @param requiredLevel the worst free-space level that the target may have
+     * @param preferred the id of the node to select if it qualifies, or 0 for no preference
      */
     RaftStatus.Peer closest(RaftStatus status, DiskWatermarks.Level needed, int preferred, long replicaMs) {
         RaftStatus.Peer best = null;
@@ -109,7 +116,7 @@ final class Leaders {
         return best;
     }
 
-    /** The follower has answered lately. */
+    /** Returns whether the follower has responded within the maximum election timeout. */
     boolean isAlive(RaftStatus.Peer peer, long replicaMs) {
         return peer.nodeId() != self.id()
                 && replicaMs - peer.lastContactMs() < self.settings().electionMaxMs();

@@ -19,7 +19,10 @@ import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
 import kvctl.storage.DiskUsage;
 
-/** The state of a node as people see it: its process, its replicas, its shards. One thread uses it: the node's loop. */
+/**
+ * Builds the status and diagnostic reports of a node, covering its process, replicas and shards. Only the node's event
+ * loop thread uses this class.
+ */
 final class NodeReport {
     private final Core.Ports ports;
     private final MultiRaft turn;
@@ -27,7 +30,6 @@ final class NodeReport {
     private final Migrator migrator;
     private final Leaders leaders;
 
-    /** @param ports what the node runs on */
     NodeReport(Core.Ports ports, MultiRaft turn, ReplicaManager groups, Migrator migrator, Leaders leaders) {
         this.ports = ports;
         this.turn = turn;
@@ -36,7 +38,11 @@ final class NodeReport {
         this.leaders = leaders;
     }
 
-    /** @param nowMs now, on the clock that the replicas are given */
+    /**
+     * Returns the status of the node's process, storage and replicas.
+     *
+     * @param nowMs the current time on the replica clock
+     */
     NodeStatus status(long nowMs) {
         List<NodeStatus.Replica> replicas = new ArrayList<>();
         for (int groupId : turn.groups()) {
@@ -66,9 +72,9 @@ final class NodeReport {
     }
 
     /**
-     * Its replicas with their logs, for who watches them.
+     * Returns diagnostics for each local replica, including a summary of its log.
      *
-     * @param nowMs now, on the clock that the replicas are given
+     * @param nowMs the current time on the replica clock
      */
     List<NodeSight.Replica> sight(long nowMs) {
         return turn.groups().stream().map(id -> sight(turn.status(id), nowMs)).toList();
@@ -86,7 +92,7 @@ final class NodeReport {
                 peer -> leaders.isAlive(peer, nowMs));
     }
 
-    /** The contents of the last entries of each log. */
+    /** Returns readable descriptions of the last {@code count} entries of each local Raft log. */
     List<EntryText> entryTexts(int count) {
         List<EntryText> texts = new ArrayList<>();
         for (int groupId : turn.groups()) {
@@ -102,12 +108,15 @@ final class NodeReport {
         return texts;
     }
 
-    /** The others know this node by another disk, and have not let it in with the one that it has. */
+    /**
+     * Returns whether this node has lost its disk: its peers remember a different disk and have not readmitted the node
+     * with the current one.
+     */
     boolean isLost() {
         return !groups.isKnown() && ports.links().isRefused();
     }
 
-    /** Why a node that has no part in the cluster yet holds nothing. */
+    /** Returns a message that explains why this node, which has not been admitted to the cluster yet, holds no data. */
     String outside() {
         String name = groups.self().name();
         if (isLost()) {
@@ -122,22 +131,28 @@ final class NodeReport {
                 + ": a new cluster starts when all its nodes have been running.";
     }
 
-    /** The release that the node runs. */
+    /** Returns the kvctl release that the node runs. */
     String version() {
         return ports.facts().get().version();
     }
 
-    /** See {@link kvctl.node.control.ControlSender#older}. */
+    /**
+     * Returns the name of a node that does not support this protocol version, or null if none is known. See
+     * {@link kvctl.node.control.ControlSender#findOutdatedNode}.
+     */
     String older(int version, boolean isThere) {
         return ports.links().older(version, isThere);
     }
 
-    /** See {@link kvctl.node.control.ControlSender#allNodesSupport}. */
+    /**
+     * Returns whether all other nodes are known to support this protocol version. See
+     * {@link kvctl.node.control.ControlSender#allNodesSupport}.
+     */
     boolean allNodesSupport(int version) {
         return ports.links().allNodesSupport(version);
     }
 
-    /** Where its data is: its disk, or its memory. */
+    /** Returns the word that messages use for the node's storage medium: disk or memory. */
     String place() {
         return ports.storage().usage().place();
     }
@@ -172,12 +187,15 @@ final class NodeReport {
                 peers);
     }
 
-    /** In the place of a replica that the node is to have, and may not begin with the disk that it has. */
+    /**
+     * Returns a placeholder status for a replica that is assigned to this node but cannot start until the node's disk
+     * is admitted to the cluster.
+     */
     private static NodeStatus.Replica nothing(ShardMap.Group group, Role role) {
         return new NodeStatus.Replica(group.groupId(), group.name(), role.word(), 0, 0, 0, 0, 0, 1, 0, 0, List.of());
     }
 
-    /** Those of all groups with a replica here, as far as that has applied. */
+    /** Returns the status of the shards of all local replicas, as of each replica's last applied entry. */
     List<ShardStatus> shards() {
         List<ShardStatus> shards = new ArrayList<>();
         groups.machines().forEach((groupId, machine) -> {

@@ -6,16 +6,19 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
 /**
- * One request of a client: made by the door it came in by, passed once through the inbox to the loop, answered exactly once.
+ * A client request that is awaiting its response. The connection handler that received the request creates it and
+ * passes it through the inbox to the event loop. It receives exactly one response.
  *
- * @param correlationId the client's name for the request
- * @param request never a {@link Request.ReadAs}, {@link Request.AckBy} or {@link Request.Explain}, but what is in it
- * @param freshness null if the request does not say
- * @param ack null if the request does not say
- * @param wayId by which its way is to be remembered; 0: it is not
- * @param deadlineMs when the client gives up, on the clock that {@link Core#take} gets
- * @param bytes what the request counts against bounds
- * @param sinceNs when it came, as {@link System#nanoTime} told it; 0 if that is not counted
+ * @param correlationId the id that the client chose to match the response to the request
+ * @param request the request itself; a {@link Request.ReadAs}, {@link Request.AckBy} or {@link Request.Explain} wrapper
+ *     has been removed
+ * @param freshness the requested read consistency, or null if the request does not specify one
+ * @param ack the requested acknowledgement level, or null if the request does not specify one
+ * @param traceId the id under which to record the request's trace, or 0 if it is not traced
+ * @param deadlineMs the time at which the request times out, on the real-time clock that is passed to
+ *     {@link NodeCore#handleRequest}
+ * @param bytes the size that the request counts against memory limits
+ * @param receivedNs the {@link System#nanoTime} at which the request arrived, or 0 if that was not recorded
  */
 public record PendingRequest(
         ResponseSink door,
@@ -27,25 +30,31 @@ public record PendingRequest(
         long deadlineMs,
         int bytes,
         long sinceNs) {
-    /** Where the answer goes: a connection, or a test. Called by the loop's thread. */
+    /** The destination of a response, such as a client connection or a test. It is called on the event loop thread. */
     public interface ResponseSink {
-        /** Exactly once per request. */
+        /** Delivers the response. Called exactly once per request. */
         void answer(PendingRequest pending, Response response);
 
-        /** True if so many answers wait to be read that large ones must be refused. */
+        /**
+         * Returns whether the backlog of unread responses has reached its limit, so that large responses must be
+         * rejected (backpressure).
+         */
         boolean isFull();
     }
 
-    /** Instead of a large answer when {@link ResponseSink#isFull} (HAZARDS A1). */
+    /** The rejection that replaces a large response while {@link ResponseSink#isFull} is true (HAZARDS A1). */
     public static final Response DOOR_FULL =
             new Response.Refused(Response.Code.BUSY, "The client reads answers more slowly than it sends requests.", 0);
 
-    /** Takes apart what is asked for beside the request; when it came is not counted. */
+    /**
+     * Creates a pending request without an arrival time, extracting the consistency or tracing option from the
+     * request's wrapper.
+     */
     public PendingRequest(ResponseSink door, long correlationId, Request asked, long deadlineMs, int bytes) {
         this(door, correlationId, asked, deadlineMs, bytes, 0);
     }
 
-    /** As above. */
+    /** Creates a pending request, extracting the consistency or tracing option from the request's wrapper. */
     public PendingRequest(
             ResponseSink door, long correlationId, Request asked, long deadlineMs, int bytes, long sinceNs) {
         this(
@@ -69,7 +78,7 @@ public record PendingRequest(
         return asked instanceof Request.AckBy ackBy ? ackBy.write() : asked;
     }
 
-    /** The same, answered through another door. */
+    /** Returns a copy of this request whose response goes to a different sink. */
     public PendingRequest through(ResponseSink other) {
         return new PendingRequest(other, correlationId, request, freshness, ack, wayId, deadlineMs, bytes, sinceNs);
     }

@@ -3,15 +3,21 @@ package kvctl.node.core;
 import java.util.function.LongUnaryOperator;
 
 /**
- * The clock that replicas are given: monotonic ms, in which a stretch where the process stood still (SIGSTOP, suspend, a
- * long collection) counts as {@value #LONGEST_STEP_MS} ms. So what waits in the sockets is received before a timer can
- * run out over it, and nodes that were paused together do not all campaign (HAZARDS C9). Faults may bend it (C8). Only leases
- * and ages of data depend on time that is true: they are told what was not counted (C7). Not thread-safe.
+ * The monotonic clock for Raft timers, in milliseconds. A pause of the process (SIGSTOP, system suspend or a long
+ * garbage collection) advances it by only {@value #MAX_STEP_MS} ms. As a result, messages that are waiting in the
+ * sockets are received before a timer fires, and nodes that were paused together do not all start elections (HAZARDS
+ * C9).
+ *
+ * <p>Injected faults may skew this clock (C8). Only leases and staleness bounds depend on real elapsed time, so the
+ * uncounted time is reported to them separately (C7). Not thread-safe.
  */
 public final class ReplicaClock {
     public static final long LONGEST_STEP_MS = 200;
 
-    /** Wall clocks are corrected by less than this at a time, and read a little later than the monotonic one. */
+    /**
+     * The drift between the wall clock and the monotonic clock that is ignored. Wall clocks are corrected in smaller
+     * steps than this, and the wall clock is read slightly later than the monotonic one.
+     */
     static final long APART_MS = 10;
 
     private final LongUnaryOperator bent;
@@ -21,8 +27,10 @@ public final class ReplicaClock {
     private long untoldMs;
 
     /**
-     * @param wallMs the wall clock at that time
-     * @param bent what a fault shows in place of a real time
+     * Creates a replica clock that starts at the given monotonic time.
+     *
+     * @param wallMs the wall-clock time at {@code realMs}
+     * @param skew maps real time to the time that an injected clock fault makes the node see
      */
     public ReplicaClock(long realMs, long wallMs, LongUnaryOperator bent) {
         this.bent = bent;
@@ -31,13 +39,15 @@ public final class ReplicaClock {
     }
 
     /**
-     * @param realMs monotonic time of the process
-     * @param sleptMs how much of the time since the last call was meant to be slept
+     * Advances the replica clock and returns its current time in milliseconds.
+     *
+     * @param realMs the monotonic time of the process
+     * @param sleptMs how much of the time since the last call was intentional sleep
      */
     public long read(long realMs, long sleptMs) {
         long shownMs = bent.applyAsLong(realMs);
         long stepMs = shownMs - lastRealMs;
-        // It never goes back: timers that were set would be late by as much.
+        // The clock never goes backwards, because that would delay all pending timers by the same amount.
         long leftOutMs = stepMs < 0 ? stepMs : Math.max(0, stepMs - sleptMs - LONGEST_STEP_MS);
         skippedMs += leftOutMs;
         untoldMs += Math.abs(leftOutMs);
@@ -46,8 +56,8 @@ public final class ReplicaClock {
     }
 
     /**
-     * Compares the two clocks of the process. The monotonic one stands still with a suspended machine; the other one is set
-     * right afterwards.
+     * Detects uncounted time by comparing the monotonic clock with the wall clock. The monotonic clock stops while the
+     * machine is suspended, whereas the wall clock is corrected afterwards.
      */
     public void compare(long realMs, long wallMs) {
         long apartMs = wallMs - realMs - wallAheadMs;
@@ -57,7 +67,10 @@ public final class ReplicaClock {
         }
     }
 
-    /** How much time has passed since the last call, or may have, that {@link #read} did not count. */
+    /**
+     * Returns the time that has passed, or may have passed, since the last call without being counted by {@link #read},
+     * and resets that amount to zero.
+     */
     public long takeSkippedMs() {
         long taken = untoldMs;
         untoldMs = 0;

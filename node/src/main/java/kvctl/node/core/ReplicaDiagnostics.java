@@ -7,13 +7,15 @@ import kvctl.protocol.Role;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
 
-/** A replica in the words of the protocol, for people who watch it. Stateless. */
+/** Converts the Raft state of a replica to the diagnostics records of the client protocol. Stateless. */
 public final class ReplicaDiagnostics {
     private ReplicaDiagnostics() {}
 
     /**
-     * @param nowMs on the clock that the replica is given
-     * @param isAlive a follower has answered lately
+     * Returns the diagnostics of one replica.
+     *
+     * @param nowMs the current time on the replica clock
+     * @param isAlive tests whether a follower has responded recently
      */
     public static NodeSight.Replica of(
             MultiRaft turn,

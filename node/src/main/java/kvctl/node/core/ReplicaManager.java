@@ -29,18 +29,21 @@ import kvctl.raft.StateMachine;
 import kvctl.storage.Storage;
 
 /**
- * The groups that have a replica on this node. They come and go with the map and the roster: a replica that is to be here is
- * started, one that its group needs no more is stopped and its data deleted (HAZARDS G11). Ids of groups and numbers of
- * replicas are never used again, so one that was deleted is never missed.
+ * Manages the lifecycle of this node's replicas according to the shard map and the desired membership. It starts a
+ * replica that is assigned to this node, and stops and deletes a replica that its group no longer needs (HAZARDS G11).
+ * Group ids and replica ids are never reused, so a deleted replica is never needed again.
  */
 final class ReplicaManager implements Migrator.Hosted {
-    /** The heap is so many times what the latest events take while nobody watches. */
+    /** While there are no watches, the buffer of recent events may use the heap size divided by this number. */
     private static final int HEAP_PER_EVENTS = 32;
 
-    /** A fact that is kept: the disk was empty when the node got it. */
+    /** The node metadata key that records that the node started with an empty disk. */
     private static final String LATE = "late";
 
-    /** A fact that is kept, and outweighs the other: the cluster began with this disk. Holds the protocol version; 1 before version 6. */
+    /**
+     * The node metadata key that records that the cluster was bootstrapped with this disk. It takes precedence over
+     * {@link #EMPTY_DISK_KEY}. Its value is the protocol version at bootstrap, or 1 if that was before version 6.
+     */
     private static final String FOUNDED = "founded";
 
     private final Topology topology;
@@ -51,7 +54,10 @@ final class ReplicaManager implements Migrator.Hosted {
     private final DiskWatermarks room;
     private final SplittableGenerator random;
 
-    /** The election timeout that all groups share; null if the nodes have machines of their own: there, leaders are better spread. */
+    /**
+     * The election timeout jitter that all local replicas share, so that groups tend to elect the same node. Null if
+     * the nodes run on separate machines, where it is better to spread the leaders.
+     */
     private final ElectionJitter lot;
 
     private final TreeMap<Integer, KvMachine> machines = new TreeMap<>();
@@ -80,14 +86,15 @@ final class ReplicaManager implements Migrator.Hosted {
         this.lot = topology.isOnOneMachine() ? ElectionJitter.shared(random.split()) : null;
         boolean isEmpty = storage.groups().isEmpty() && storage.facts().get(ShardMapCache.FACT) == null;
         if (isEmpty && storage.facts().get(FOUNDED) == null && storage.facts().get(LATE) == null) {
-            storage.facts().put(LATE, new byte[] {1}); // Before any other node can tell it of the cluster.
+            // Record this before any peer can tell this node about the cluster.
+            storage.facts().put(LATE, new byte[] {1});
         }
         byte[] founded = storage.facts().get(FOUNDED);
         this.foundingVersion = founded == null ? 0 : founded[0];
         this.isFounder = founded != null || storage.facts().get(LATE) == null;
     }
 
-    /** One node is to lead all groups, if it can. */
+    /** Returns whether one node should lead all groups where possible. */
     boolean shareLeader() {
         return lot != null;
     }
@@ -100,13 +107,13 @@ final class ReplicaManager implements Migrator.Hosted {
         return topology.service();
     }
 
-    /** State machines of the groups that own shards; a view that changes with them. */
+    /** Returns a live view of the state machines of the local data groups, by group id. */
     @Override
     public SortedMap<Integer, KvMachine> machines() {
         return machines;
     }
 
-    /** The controller's replica here; null if there is none. */
+    /** Returns the state machine of the local controller replica, or null if there is none. */
     @Override
     public Controller controller() {
         return controller;
@@ -117,13 +124,16 @@ final class ReplicaManager implements Migrator.Hosted {
         return room;
     }
 
-    /** A node with a replica of a group whose members have changed, and are not here; 0: there is none. */
+    /**
+     * Returns the id of a node that hosts a replica of the group, for redirecting clients after the group has left this
+     * node. Returns 0 if the group's membership has never changed.
+     */
     int memberElsewhere(int groupId) {
         Replicas replicas = roster.replicas().get(groupId);
         return replicas == null ? 0 : replicas.members().get(0).nodeId();
     }
 
-    /** Starts and stops replicas as map and roster say. */
+    /** Starts and stops local replicas to match the shard map and the desired membership. */
     void follow(ShardMap map, DesiredMembership newRoster, long nowMs) {
         roster = newRoster;
         for (int groupId : turn.groups()) {
@@ -140,12 +150,15 @@ final class ReplicaManager implements Migrator.Hosted {
         deleteLeftovers();
     }
 
-    /** This node's replica of the group, as the group's members know it. */
+    /** Returns the identity of this node's replica in the group's Raft membership. */
     private Member here(int groupId) {
         return new Member(self.id(), storage.replica(groupId));
     }
 
-    /** Deletes what is left of groups that a crash kept from being deleted: the map is kept before a group is begun. */
+    /**
+     * Deletes the stored data of groups whose deletion was interrupted by a crash. This is safe because the shard map
+     * is persisted before a new group is started.
+     */
     private void deleteLeftovers() {
         for (int groupId : storage.groups()) {
             if (!turn.groups().contains(groupId)) {
@@ -193,7 +206,7 @@ final class ReplicaManager implements Migrator.Hosted {
         storage.remove(groupId);
     }
 
-    /** Now, on the clock that the replicas are given; their machines count the times of shards by it. */
+    /** Sets the current time on the replica clock, which the state machines use to advance their shard clocks. */
     void now(long replicaMs) {
         nowMs = replicaMs;
     }
@@ -202,9 +215,12 @@ final class ReplicaManager implements Migrator.Hosted {
         return nowMs;
     }
 
-    // --- whether the cluster knows this disk
+    // --- Admission of this node's disk to the cluster ---
 
-    /** False: the node has no part in the cluster with this disk, and holds nothing of it (HAZARDS D11, D19). */
+    /**
+     * Returns whether this node has been admitted to the cluster with its current disk. If not, the node takes no part
+     * in the cluster and holds none of its data (HAZARDS D11, D19).
+     */
     boolean isKnown() {
         Long known = roster.incarnations().get(self.id());
         if (known != null) {
@@ -214,11 +230,14 @@ final class ReplicaManager implements Migrator.Hosted {
     }
 
     /**
-     * A cluster begins once: when each of its nodes has a new disk and has met all others, which remember it. So a node that
-     * has been a part of it refuses all who come with another disk, and while it is away they wait for it (HAZARDS D19).
+     * Bootstraps the cluster on this node once the node has completed a handshake with all other nodes.
      *
-     * @param hasMet whether this node and the one with that id have let each other in
-     * @return true if it has begun just now
+     * <p>A cluster is bootstrapped only once: when every node has a new disk and has met all the others, which remember
+     * that disk. A node that has been part of the cluster therefore rejects any peer that returns with a different
+     * disk, and while that node is down, nodes with empty disks wait for it (HAZARDS D19).
+     *
+     * @param hasHandshaked tests whether this node and the node with the given id have accepted each other
+     * @return true if this call bootstrapped the cluster
      */
     boolean found(ShardMap map, IntPredicate hasMet) {
         boolean hasMetAll =
@@ -237,7 +256,10 @@ final class ReplicaManager implements Migrator.Hosted {
         return foundingVersion >= version;
     }
 
-    /** The nodes that this one talks to: before it has a part in the cluster also those that only the topology names. */
+    /**
+     * Returns the nodes that this node connects to. Until it is admitted to the cluster, these include nodes that
+     * appear only in the topology and not in the shard map.
+     */
     List<ShardMap.Node> neighbours(ShardMap map) {
         List<ShardMap.Node> all = new ArrayList<>(map.nodes());
         if (!isKnown()) {
@@ -255,7 +277,7 @@ final class ReplicaManager implements Migrator.Hosted {
                 .toList();
     }
 
-    /** The shards that the group owns in configuration 1. */
+    /** Returns the shards that the group owns in configuration 1. */
     private SortedSet<Integer> firstShards(int groupId) {
         SortedSet<Integer> shards = new TreeSet<>();
         for (int shard = 0; shard < first.shardGroups().length; shard++) {
@@ -266,7 +288,10 @@ final class ReplicaManager implements Migrator.Hosted {
         return shards;
     }
 
-    /** Limits so that all groups together fit in the heap and in the peers' queues. */
+    /**
+     * Builds a replica's Raft configuration, with limits chosen so that all local groups together fit in the heap and
+     * in the peers' send queues.
+     */
     private RaftConfig raftConfig(List<Integer> founders, int groups) {
         Topology.Settings settings = self.settings();
         RaftConfig.Limits some = RaftConfig.Limits.DEFAULT;

@@ -4,9 +4,11 @@ import kvctl.protocol.Freshness;
 import kvctl.raft.CompletionCallback;
 
 /**
- * A request that waits for a group; the router makes its answer from what the group says.
+ * The Raft completion callback of a client request. It passes the group's result to the router, which builds the
+ * response.
  *
- * @param relaxedTo the answer promises no more than this, and is to say so; null: it is linearizable
+ * @param relaxedLevel the weaker consistency level that the response provides and must state, or null if the response
+ *     is linearizable
  */
 record RequestCallback(Router router, PendingRequest pending, int groupId, Freshness.Level relaxedTo)
         implements CompletionCallback {

@@ -1,6 +1,6 @@
 /**
- * All that a node decides, without threads, clocks, sockets or disks: {@link kvctl.node.core.Core} is what its callers see,
- * {@code Router} brings one request to its answer, and {@code ReplicaManager} are the replicas that are here. A process and the
- * simulator run the same code.
+ * The deterministic core of a node, which contains its logic but no threads, clocks, sockets or disk I/O.
+ * {@link kvctl.node.core.NodeCore} is the entry point, {@code RequestRouter} handles client requests, and
+ * {@code ReplicaManager} starts and stops the local replicas. A real process and the simulator run the same code.
  */
 package kvctl.node.core;
