@@ -5,9 +5,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The browser of the tests. */
+/** Locates the Chromium or Chrome browser that the web UI tests use, and builds its command line. */
 public final class Chromium {
-    /** Why a test can't be run. */
+    /** The reason given for a browser test that cannot run because no browser is installed. */
     public static final String MISSING = "no browser is installed (Debian: apt-get install chromium)";
 
     private Chromium() {}
@@ -27,7 +27,11 @@ public final class Chromium {
         return null;
     }
 
-    /** The words that start it without a window, and without its talk to the world. @param profile for what it writes down */
+    /**
+     * Returns the command line that starts the browser headless and with its background network traffic disabled.
+     *
+     * @param profile the directory in which the browser stores its user data
+     */
     public static List<String> command(Path profile, String... more) {
         if (!isInstalled()) {
             throw new AssertionError(MISSING);
@@ -36,7 +40,7 @@ public final class Chromium {
         words.addAll(List.of("--no-first-run", "--disable-background-networking", "--disable-component-update"));
         words.addAll(List.of("--disable-sync", "--user-data-dir=" + profile));
         if ("root".equals(System.getProperty("user.name"))) {
-            words.add("--no-sandbox"); // For root it has none.
+            words.add("--no-sandbox"); // Chromium does not support its sandbox when it runs as root.
         }
         words.addAll(List.of(more));
         return words;

@@ -16,7 +16,10 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 public final class CpuTimeReport implements BeforeAllCallback, AfterAllCallback {
     private static final Path SELF = Path.of("/proc/self/stat");
 
-    /** Index of the first of four fields: user and system time of this process, then of its children. */
+    /**
+     * Index in {@code /proc/self/stat}, counted after the process name, of the first of four fields: the user and
+     * system time of this process, then those of its children.
+     */
     private static final int TIMES_AT = 11;
 
     private static final int TICKS_PER_S = 100;

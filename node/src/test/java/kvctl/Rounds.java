@@ -1,11 +1,17 @@
 package kvctl;
 
-/** How much a build tests, by {@code -Dkvctl.rounds}; the tags of the same names say it for whole tests. */
+/**
+ * The thoroughness level of the test run, selected with {@code -Dkvctl.rounds}. Tests read these flags to scale their
+ * work, while the JUnit tags {@code long} and {@code full} enable entire tests.
+ */
 public final class Rounds {
-    /** Everything: many rounds, long loads, and the tests that need Docker, Prometheus or an older release. */
+    /**
+     * True if the build runs everything: many iterations, long workloads, and the tests that need Docker, Prometheus or
+     * an older release.
+     */
     public static final boolean FULL = "full".equals(System.getProperty("kvctl.rounds"));
 
-    /** The usual tests, and the long situations, which CI runs too. */
+    /** True if the build runs the long scenarios in addition to the default tests, as CI does. */
     public static final boolean LONG = FULL || "long".equals(System.getProperty("kvctl.rounds"));
 
     private Rounds() {}

@@ -12,16 +12,17 @@ import java.util.Locale;
 import java.util.Objects;
 
 /**
- * A bug that is planted into one source file of the product.
+ * A mutant for mutation testing: a deliberate bug that is injected into one production source file.
  *
- * @param hazard id of HAZARDS that it is an example of
- * @param name what the product does wrong
- * @param file from the project's root
- * @param simulator that must find it
- * @param seeds it must be found by one of so many seeds
- * @param firstSeed the one to begin with: the quickest of those that find it
- * @param check words of the kvctl command that must find it in real processes with one of a few seeds; none if that is not tried
- * @param edits what is replaced by what
+ * @param hazard the id of the HAZARDS entry that the bug is an example of
+ * @param name a description of the faulty behaviour
+ * @param file the source file, relative to the project root
+ * @param simulator the simulator that must detect the bug
+ * @param seedBudget the number of seeds within which the bug must be detected
+ * @param firstSeed the seed to start with, which is the fastest of those that detect the bug
+ * @param checkCommand the arguments of a kvctl command that must detect the bug in real processes within a few seeds,
+ *     or empty if that is not tested
+ * @param edits the source replacements that introduce the bug
  */
 public record Mutant(
         String hazard,
@@ -34,17 +35,23 @@ public record Mutant(
         List<Edit> edits) {
     private static final String LIST = "mutants.txt";
 
-    /** Lines are compared without the blanks around them, so that formatting does not matter. */
+    /**
+     * Replaces the source lines {@code before} with {@code after}. Lines are compared without leading and trailing
+     * whitespace, so that indentation does not matter.
+     */
     public record Edit(List<String> before, List<String> after) {}
 
-    /** All that are planted, in the order of the list. */
+    /** Loads all mutants from {@code mutants.txt}, in file order. */
     public static List<Mutant> all() throws IOException {
         try (InputStream in = Objects.requireNonNull(Mutant.class.getResourceAsStream(LIST), LIST)) {
             return read(new String(in.readAllBytes(), StandardCharsets.UTF_8));
         }
     }
 
-    /** Mutants are separated by empty lines; the head of the list says what is in each. */
+    /**
+     * Parses a list of mutants that are separated by blank lines. The header of {@code mutants.txt} describes the
+     * format.
+     */
     static List<Mutant> read(String text) {
         return Arrays.stream(text.split("\n\n+"))
                 .map(block -> block.lines()
@@ -83,9 +90,9 @@ public record Mutant(
     }
 
     /**
-     * The source file with the bug in it.
+     * Returns the text of the source file with this mutant's edits applied.
      *
-     * @throws IllegalStateException if the product has changed, so that there is not exactly one place for each edit
+     * @throws IllegalStateException if the production code has changed, so that an edit does not match exactly once
      */
     public String source(Path root) throws IOException {
         List<String> lines = new ArrayList<>(Files.readAllLines(root.resolve(file)));

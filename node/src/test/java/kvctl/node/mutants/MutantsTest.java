@@ -22,9 +22,9 @@ import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.TestInstance;
 
 /**
- * The gate that the simulators have to pass: each bug of the list, planted into the product, must break a seed of its
- * budget, and that seed must pass without it. -Dkvctl.mutant=TEXT takes only those with that text in id or name, and
- * -Dkvctl.seeds=N gives all of them that budget.
+ * Mutation tests for the simulators. Each bug in {@code mutants.txt} is injected into the production code and must make
+ * a seed fail within its seed budget, and that seed must pass without the bug. {@code -Dkvctl.mutant=TEXT} selects only
+ * the mutants whose id or name contains the text, and {@code -Dkvctl.seeds=N} sets the budget of all mutants to N.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class MutantsTest {
@@ -34,7 +34,10 @@ class MutantsTest {
     private final Sources sources = new Sources();
     private final World unchanged = new World(Map.of());
 
-    /** Seeds that were run in {@link #unchanged}: most find several bugs. */
+    /**
+     * Seeds that have already been run on the unmodified code. They are remembered because most seeds detect several
+     * mutants.
+     */
     private final Set<String> passed = new HashSet<>();
 
     private int planted;
@@ -94,7 +97,10 @@ class MutantsTest {
         }
     }
 
-    /** In a thread that may be left behind: a mutant may run for ever, and that is not to count as found. */
+    /**
+     * Runs a seed in a daemon thread that can be abandoned. A mutant may loop forever, and a timeout must not count as
+     * detection.
+     */
     private static Throwable run(Mutant mutant, World world, long seed) throws Exception {
         FutureTask<Throwable> task = new FutureTask<>(() -> mutant.simulator().run(world, seed));
         Thread thread = new Thread(task, "seed " + seed + " of " + mutant);
@@ -110,7 +116,10 @@ class MutantsTest {
         }
     }
 
-    /** So that "found" is no artefact of compiling or loading: the first seeds pass with everything loaded anew. */
+    /**
+     * A control test: the first seeds pass when unmodified code is recompiled and reloaded, so detections are not an
+     * artifact of compiling or class loading.
+     */
     @Tag("long")
     @Test
     void nothingIsFoundWhereNothingIsPlanted() throws Exception {
@@ -131,7 +140,10 @@ class MutantsTest {
         }
     }
 
-    /** Without the slow seeds: whoever changes the product sees at once which bugs have lost their place. */
+    /**
+     * Checks, without running the slow seeds, that every mutant still matches the production source. This gives quick
+     * feedback when a code change invalidates a mutant.
+     */
     @Test
     void everyBugHasItsPlaceInTheProduct() throws IOException {
         List<Mutant> all = Mutant.all();

@@ -5,29 +5,30 @@ import kvctl.node.sim.ClusterSize;
 import kvctl.sim.SeedRun;
 
 /**
- * Runs a seed once and says what broke, or null. Who looks for a bug needs no trace of it, for which a seed that breaks would run
- * again. Loaded by a {@link World}.
+ * Entry points that run one simulation seed and return its failure, or null if it passes. Mutation tests need no trace,
+ * so these methods skip the second run that would record one for a failing seed. This class is loaded by a
+ * {@link MutantClassLoader}, and {@link SimulatorKind} calls its methods by name.
  */
 public final class Once {
     private Once() {}
 
-    /** One Raft group. */
+    /** Simulates a single Raft group. */
     public static Throwable group(long seed, int nodes) {
         return SeedRun.recorded(seed, nodes, 0).broken();
     }
 
-    /** One Raft group whose members change all the time. */
+    /** Simulates a single Raft group with continuous membership changes. */
     public static Throwable members(long seed, int nodes) {
         return SeedRun.recordedChanging(seed, nodes, 0).broken();
     }
 
-    /** A whole cluster; 0 nodes: the seed says. */
+    /** Simulates a whole cluster. If {@code nodes} is 0, the seed chooses the number of nodes. */
     public static Throwable cluster(long seed, int nodes) {
         return ClusterRun.recorded(ClusterRun.Options.of(seed, new ClusterSize(nodes, 0)), 0)
                 .broken();
     }
 
-    /** The same with transactions, keys that end and watches. */
+    /** Simulates a whole cluster with transactions, TTLs and watches. */
     public static Throwable txn(long seed, int nodes) {
         return ClusterRun.recorded(
                         ClusterRun.Options.of(seed, new ClusterSize(nodes, 0)).withTxn(true), 0)

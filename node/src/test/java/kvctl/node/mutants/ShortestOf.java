@@ -11,8 +11,8 @@ import kvctl.node.sim.ScheduleShrinker;
 import kvctl.sim.FaultSchedule;
 
 /**
- * Shortens a seed's schedule; loaded by a {@link World}, so what it answers is of classes that all worlds share. Null if the
- * seed passes.
+ * Shrinks the fault schedule of a seed, and returns a summary or null if the seed passes. This class is loaded by a
+ * {@link MutantClassLoader}, so the summary uses only JDK types, which all class loaders share.
  */
 public final class ShortestOf implements LongFunction<Map<String, Object>> {
     private static final int RUNS_MAX = 2_000;
@@ -45,7 +45,10 @@ public final class ShortestOf implements LongFunction<Map<String, Object>> {
                 "report", shortest.report());
     }
 
-    /** Without some of the faults another rule may break: a schedule is the shortest for one of them. */
+    /**
+     * Returns whether a run with these options violates the same rule as the shrunk schedule. Omitting faults may cause
+     * a different violation, and a schedule is minimal only for one rule.
+     */
     private static boolean breaksTheSame(ClusterRun.Options options, ScheduleShrinker shortest) {
         return ClusterRun.recorded(options, 0).broken() instanceof RuleViolation breach
                 && shortest.outcome().broken() instanceof RuleViolation known

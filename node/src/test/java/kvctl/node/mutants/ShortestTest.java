@@ -12,12 +12,18 @@ import kvctl.node.sim.Coverage;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The schedule of a seed that breaks because of a planted bug is shortened to what that bug needs. */
+/**
+ * Tests that the fault schedule of a seed that fails because of an injected bug is shrunk to the faults that are needed
+ * to trigger that bug.
+ */
 class ShortestTest {
     private static final Path ROOT = Path.of("..");
     private static final int SEEDS = 40;
 
-    /** A commit that is not synced is lost with its process, and not otherwise. */
+    /**
+     * Uses a mutant that does not sync its commits. Such a commit is lost only when its process dies, so the shrunk
+     * schedule must contain a fault that kills a process.
+     */
     @Tag("long")
     @Test
     void whatIsLeftIsWhatTheBugNeeds() throws Exception {

@@ -2,22 +2,25 @@ package kvctl.node.mutants;
 
 import java.lang.reflect.InvocationTargetException;
 
-/** What runs a seed, in a {@link World}: a method of {@link Once}, by its name, because each world has classes of its own. */
+/**
+ * The simulators that can be used to detect a mutant. Each constant refers to a method of {@link SingleSeedRunner} by
+ * name, because every {@link MutantClassLoader} has its own copy of that class.
+ */
 public enum Simulator {
     /** One Raft group of three nodes. */
     RAFT3("group", 3),
-    /** One Raft group of five nodes: slower, but a leader that was cut off is not missed at once. */
+    /** One Raft group of five nodes. It is slower to simulate, but a partitioned leader goes unnoticed for longer. */
     RAFT5("group", 5),
-    /** One Raft group on five nodes whose members change all the time. */
+    /** One Raft group on five nodes with continuous membership changes. */
     MEMBERS("members", 5),
-    /** Nodes, controller, groups, moves and clients. */
+    /** A whole cluster, with nodes, controller, groups, shard migrations and clients. */
     CLUSTER("cluster", 0),
-    /** The same with transactions, keys that end and watches. */
+    /** A whole cluster whose clients use transactions, TTLs and watches. */
     TXN("txn", 0);
 
     private final String method;
 
-    /** Nodes that it is to run; 0: the seed says. */
+    /** The number of nodes to simulate, or 0 to let the seed choose. */
     private final int nodes;
 
     Simulator(String method, int nodes) {
@@ -26,17 +29,17 @@ public enum Simulator {
     }
 
     /**
-     * Runs a seed to its end.
+     * Runs a seed to completion, using the classes of the given class loader.
      *
-     * @return what broke, or null if the seed passed
-     * @throws ReflectiveOperationException if the simulator fails in a way that it does not report
+     * @return the failure, or null if the seed passed
+     * @throws ReflectiveOperationException if the simulator throws an exception instead of reporting a failure
      */
     Throwable run(World world, long seed) throws ReflectiveOperationException {
         Class<?> once = Class.forName(Once.class.getName(), true, world);
         return (Throwable) once.getMethod(method, long.class, int.class).invoke(null, seed, nodes);
     }
 
-    /** The exception that {@link #run} threw, without reflection around it. */
+    /** Returns the exception that the simulator threw in {@link #runSeed}, without the reflection wrapper. */
     static Throwable cause(Throwable thrown) {
         return thrown instanceof InvocationTargetException reflected ? reflected.getTargetException() : thrown;
     }

@@ -19,7 +19,7 @@ import javax.tools.SimpleJavaFileObject;
 import javax.tools.StandardJavaFileManager;
 import javax.tools.ToolProvider;
 
-/** Compiles single source files against the test's class path, in memory. One thread at a time. */
+/** Compiles individual source files in memory against the test class path. Not thread-safe. */
 public final class Sources implements AutoCloseable {
     private static final List<String> OPTIONS =
             List.of("-proc:none", "-nowarn", "-implicit:none", "-classpath", System.getProperty("java.class.path"));
@@ -28,11 +28,11 @@ public final class Sources implements AutoCloseable {
     private final StandardJavaFileManager files = compiler.getStandardFileManager(null, null, StandardCharsets.UTF_8);
 
     /**
-     * Compiles one file.
+     * Compiles one source file.
      *
-     * @param file its name, for messages and for the name of its class
-     * @return the classes in it by name
-     * @throws IllegalStateException if it does not compile
+     * @param file the file name, which is used in diagnostics and must match the class name
+     * @return the bytecode of the file's classes, keyed by class name
+     * @throws IllegalStateException if the source does not compile
      */
     public Map<String, byte[]> compile(String file, String source) {
         Map<String, ByteArrayOutputStream> classes = new HashMap<>();

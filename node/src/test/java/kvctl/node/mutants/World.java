@@ -7,18 +7,22 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Loads all classes of kvctl anew, some of them in another version; everything else is shared with the test. Thread-safe,
- * as every class loader.
+ * A class loader that loads its own copy of all kvctl classes and replaces some of them with mutated bytecode. All
+ * other classes are shared with the test. Thread-safe, like every class loader.
  */
 public final class World extends ClassLoader {
     private static final String OURS = "kvctl.";
 
-    /** As they are on the class path, by name; the same for all worlds. */
+    /** Cache of the unmodified bytecode from the class path, keyed by class name and shared by all instances. */
     private static final Map<String, byte[]> ORIGINALS = new ConcurrentHashMap<>();
 
     private final Map<String, byte[]> changed;
 
-    /** @param changed classes that differ from the class path, by name */
+    /**
+     * Creates a class loader with the given replacement classes.
+     *
+     * @param mutatedClasses bytecode to use instead of that on the class path, keyed by class name
+     */
     public World(Map<String, byte[]> changed) {
         super(World.class.getClassLoader());
         this.changed = Map.copyOf(changed);

@@ -11,14 +11,17 @@ import kvctl.protocol.ShardMap;
 import kvctl.raft.Members.Member;
 import kvctl.sim.Simulation;
 
-/** Replicas go to other nodes while clients write, nodes die, and disks are lost. */
+/**
+ * Tests membership changes in a simulated cluster: replicas move to other nodes while clients write, nodes crash and
+ * disks are wiped.
+ */
 class MembersChangeTest {
     private static final int NODES = 5;
     private static final long SOON_MS = 3_000;
     private static final long LONG_MS = 60_000;
     private static final Load.Options BUSY = new Load.Options(3, 8, 5, 0.3, 0.2);
 
-    /** Two groups and the controller on the first three of five nodes. */
+    /** Starts a cluster of five nodes, with two groups and the controller on the first three. */
     private static KvCluster cluster(long seed) {
         List<Topology.Group> groups = IntStream.rangeClosed(1, 2)
                 .mapToObj(id -> new Topology.Group(id, "g" + id, List.of(1, 2, 3)))
@@ -44,7 +47,7 @@ class MembersChangeTest {
                 .toList();
     }
 
-    /** The controller goes as well, and in the end none of them is where it began. */
+    /** Moves both data groups and the controller, so that none of them ends up on its initial set of nodes. */
     @Seeds
     void M3_M5_groupsGoToOtherNodesWhileClientsWriteAndNodesDie(long seed) {
         KvCluster cluster = cluster(seed);
@@ -72,7 +75,7 @@ class MembersChangeTest {
         assertThat(cluster.server(1).storage().groups()).isEmpty();
     }
 
-    /** Also while its groups change anyway, and the same node twice. */
+    /** Wipes nodes while their groups are already changing membership, and wipes the same node twice. */
     @Seeds
     void D11_M6_nodesThatLostTheirDiskComeBackByThemselves(long seed) {
         KvCluster cluster = cluster(seed);
@@ -94,7 +97,10 @@ class MembersChangeTest {
         end(cluster, load);
     }
 
-    /** Where a node that never met it with its first disk lets it in, it hears the map; that makes it no member. */
+    /**
+     * A wiped node may be accepted by a peer that never saw its old disk, and so receive the shard map. That alone must
+     * not make it a member of its former groups.
+     */
     @Seeds
     void D11_whoHearsOfTheClusterIsNoMemberWithAnotherDisk(long seed) {
         Topology topology =
@@ -118,7 +124,9 @@ class MembersChangeTest {
         cluster.awaitMembers(LONG_MS);
     }
 
-    /** The controller's leader has lost its disk, too, and so never met the node with the disk that it had before. */
+    /**
+     * The controller's leader has been wiped too, so it has no record of the other wiped node's previous incarnation.
+     */
     @Seeds
     void D11_aNodeComesBackAlsoWhereTheControllersLeaderKnowsItsNewDiskOnly(long seed) {
         KvCluster cluster = cluster(seed);
@@ -147,7 +155,10 @@ class MembersChangeTest {
         cluster.awaitMembers(LONG_MS);
     }
 
-    /** All the nodes that a group was just to go to are lost for good. The others serve it, and it goes elsewhere. */
+    /**
+     * All target nodes of a membership change fail permanently. The current members must keep serving the group, and it
+     * must be possible to assign it to other nodes.
+     */
     @Seeds
     void M5_aGroupWhoseNextNodesAreLostServesOnAndGoesElsewhere(long seed) {
         for (String group : List.of("controller", "g1")) {
@@ -167,7 +178,7 @@ class MembersChangeTest {
         }
     }
 
-    /** A node that is removed is known to nobody; its id is not used again. */
+    /** A removed node disappears from the shard map, and its id is never reused. */
     @Seeds
     void M6_aNodeIsRemovedWhenItHoldsNothing(long seed) {
         KvCluster cluster = cluster(seed);

@@ -11,8 +11,9 @@ import kvctl.protocol.ShardMap;
 import kvctl.sim.Simulation;
 
 /**
- * The course's shardkv harness: a controller on nodes 1 to 3, three servers for each of the groups "100", "101" and "102"
- * on nodes 4 to 12, ten shards, and what the store should hold.
+ * A test harness modeled on the shardkv harness of the MIT 6.5840 course. It has a controller on nodes 1 to 3, the
+ * groups "100", "101" and "102" with three servers each on nodes 4 to 12, and ten shards. It also tracks the expected
+ * value of every key.
  */
 final class MitShards {
     static final int SHARDS = 10;
@@ -27,7 +28,11 @@ final class MitShards {
     private final int logBytesMax;
     private int values;
 
-    /** @param maxRaftState of the course: the log is cut at so many bytes */
+    /**
+     * Starts the simulated cluster, initially without data groups.
+     *
+     * @param maxRaftState the log size in bytes that triggers compaction, named as in the course
+     */
     MitShards(long seed, int maxRaftState) {
         logBytesMax = 8 * maxRaftState;
         Topology topology = ShardSwarm.topology(SHARDS, 3 + 3 * PER_GROUP, 8, maxRaftState, List.of());
@@ -47,7 +52,7 @@ final class MitShards {
         return "10" + group;
     }
 
-    // --- configurations; moves go on while these return, as in the course ---
+    // --- configuration changes (as in the course, these return while migrations are still running) ---
 
     void join(int... groups) {
         List<Change.NewGroup> made = IntStream.of(groups)
@@ -61,7 +66,7 @@ final class MitShards {
         cluster.reconfigure(KvCluster.leave(names), LIMIT_MS);
     }
 
-    /** Waits until the newest configuration is carried out. */
+    /** Waits until all shard migrations of the latest configuration have finished. */
     void settle() {
         cluster.awaitComplete(LIMIT_MS);
     }
@@ -100,7 +105,7 @@ final class MitShards {
         expected.keySet().forEach(key -> append(key, bytes));
     }
 
-    /** Every key has the value that it should have. */
+    /** Reads every key and checks that it has its expected value. */
     void checkAll() {
         expected.forEach((key, value) -> {
             byte[] found = await(load.get(key)).value();
@@ -113,9 +118,12 @@ final class MitShards {
         return cluster.await(future, LIMIT_MS);
     }
 
-    // --- bounds ---
+    // --- size limits ---
 
-    /** No log is longer than eight times the limit, but for a moment while much is on its way. */
+    /**
+     * Checks that no data group's log is larger than eight times the compaction threshold. A log may exceed that
+     * briefly while many entries are in flight.
+     */
     void checkLogs() {
         for (SimServer server : cluster.servers()) {
             if (!server.runs()) {
@@ -135,7 +143,10 @@ final class MitShards {
         }
     }
 
-    /** No clients any more, everything up: all must become quiet, and what clients saw must be explained. */
+    /**
+     * Stops the workload, heals the network and starts all nodes, then checks that the cluster converges and that the
+     * clients' history is linearizable.
+     */
     void finish() {
         load.stop();
         cluster.healLinks();

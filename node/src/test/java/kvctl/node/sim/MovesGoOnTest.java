@@ -25,15 +25,15 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * A move that is held up, by people or by faults, never leaves a shard that nobody serves for long, and goes on as soon as
- * it can (HAZARDS G12).
+ * Tests that a shard migration that is delayed by an operator or by faults never leaves a shard unavailable for long,
+ * and resumes as soon as it can (HAZARDS G12).
  */
 class MovesGoOnTest {
     private static final int SHARD = 0;
     private static final long SOON_MS = 3_000;
     private static final long LONG_MS = 60_000;
 
-    /** Nodes 1 to 3 are the controller's, the others of the groups given. */
+    /** Starts a cluster with the controller on nodes 1 to 3 and one data group for each given list of node ids. */
     private static KvCluster cluster(int shards, int nodes, List<List<Integer>> groups) {
         List<Topology.Group> made = IntStream.range(0, groups.size())
                 .mapToObj(i -> new Topology.Group(i + 1, "g" + (i + 1), groups.get(i)))
@@ -44,7 +44,7 @@ class MovesGoOnTest {
 
     private static Load load(KvCluster cluster, int values, int valueBytes) {
         Load load = new Load(cluster, new Load.Options(2, 6, 60, 0.3, 0.2)).fill(values, valueBytes);
-        cluster.runFor(500); // Everybody knows the leaders.
+        cluster.runFor(500); // Waits until all nodes and clients know the leaders.
         return load;
     }
 
@@ -62,7 +62,7 @@ class MovesGoOnTest {
         load.verify();
     }
 
-    /** How long shards were served by nobody. */
+    /** Measures the periods during which no group serves a shard. */
     private static final class Outages {
         private final KvCluster cluster;
         private final TreeMap<Integer, Long> sinceUs = new TreeMap<>();
@@ -98,7 +98,7 @@ class MovesGoOnTest {
             }
         }
 
-        /** The longest one, until now if it is not over. */
+        /** Returns the duration of the longest outage, counting an ongoing outage up to the current time. */
         long longestMs() {
             sinceUs.values()
                     .forEach(us ->
@@ -120,7 +120,8 @@ class MovesGoOnTest {
             String from = i % 2 == 0 ? "g1" : "g2";
             String to = i % 2 == 0 ? "g2" : "g1";
             cluster.reconfigure(new Change.Move(SHARD, to), SOON_MS);
-            cluster.simulation().runFor(i * (shared ? 1_500L : 300L)); // The move takes about so long.
+            // Across all iterations, these delays span roughly the duration of a migration.
+            cluster.simulation().runFor(i * (shared ? 1_500L : 300L));
             CompletableFuture<?> paused = admin.steerMovesAsync(true, -1);
             cluster.await("pause", () -> cluster.map().steering().paused(), SOON_MS);
             met.add(status(cluster, from) + " " + status(cluster, to));
@@ -204,7 +205,10 @@ class MovesGoOnTest {
         end(cluster, load);
     }
 
-    /** Its replica of the controller follows that leader no more, and none of the others has a reason to elect one. */
+    /**
+     * The controller replica on the target node no longer follows the controller's leader, but the other replicas have
+     * no reason to elect a new one.
+     */
     @ParameterizedTest(name = "it does not hear of the move: {0}")
     @ValueSource(booleans = {true, false})
     void G12_aTargetThatDoesNotReachTheControllersLeaderGoesOnByItsFollowers(boolean bothWays) {
@@ -244,7 +248,10 @@ class MovesGoOnTest {
         end(cluster, load);
     }
 
-    /** Each round trip brings fewer changes than are made meanwhile. */
+    /**
+     * Writes arrive faster than the migration copies them, so each round trip transfers fewer changes than were made
+     * during it.
+     */
     @Test
     void G12_aShardThatIsWrittenFasterThanItIsCopiedArrives() {
         Topology topology = ShardSwarm.topology(
@@ -266,7 +273,7 @@ class MovesGoOnTest {
         end(cluster, load);
     }
 
-    /** Distinct keys, put past the client. */
+    /** Sends puts of distinct keys directly to a leader, bypassing the client library. */
     private static final class Puts implements PendingRequest.ResponseSink {
         private final SimServer leader;
         private int sent;
@@ -304,7 +311,8 @@ class MovesGoOnTest {
         int leader = cluster.leader(2);
         for (int node = 4; node <= 6; node++) {
             if (node != leader) {
-                cluster.network().cut(node, leader); // It leads for a while yet, and nothing is committed.
+                // The leader stays in office for a while but cannot commit anything.
+                cluster.network().cut(node, leader);
             }
         }
         Outages outages = new Outages(cluster);
@@ -338,7 +346,8 @@ class MovesGoOnTest {
         cluster.await(client.kv().configurationAsync(0), SOON_MS);
         for (int node = 1; node <= 4; node++) {
             if (node != leader) {
-                cluster.network().cut(node, leader); // Entries get to the others, and no answer comes back.
+                // The followers still receive entries, but their replies do not reach the leader.
+                cluster.network().cut(node, leader);
             }
         }
         client.transport()

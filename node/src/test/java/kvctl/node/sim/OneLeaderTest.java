@@ -8,12 +8,15 @@ import kvctl.node.topology.Topology;
 import kvctl.sim.Simulation;
 import org.junit.jupiter.api.Test;
 
-/** Nodes that share a machine: one of them leads all groups, since that takes the least of the processors. */
+/** Tests that when nodes share a host, one node usually leads all groups, because that uses the least CPU. */
 class OneLeaderTest {
     private static final int SEEDS = 20;
     private static final long ELECTED_MS = 10_000;
 
-    /** The first of them in all groups: then each node waits alike for all leaders. */
+    /**
+     * Time for the first heartbeats to arrive in all groups. After that, each node uses the same election timeout for
+     * all of its groups.
+     */
     private static final long HEARTBEATS_MS = 500;
 
     @Test
@@ -37,7 +40,7 @@ class OneLeaderTest {
         assertThat(again).isGreaterThan(SEEDS * 8 / 10);
     }
 
-    /** The nodes that lead a group, once each group has a leader. */
+    /** Waits until every group has a leader, and returns the distinct ids of the leading nodes. */
     private static List<Integer> leaders(KvCluster cluster) {
         cluster.await("leaders", () -> IntStream.range(0, 4).allMatch(group -> cluster.leader(group) != 0), ELECTED_MS);
         return IntStream.range(0, 4).mapToObj(cluster::leader).distinct().toList();

@@ -16,7 +16,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 import kvctl.sim.Simulation;
 
-/** A backup is put back while leaders are lost and shards move. */
+/** Tests restoring a backup while leaders crash and shards migrate. */
 class RestoreScenarioTest {
     private static final int SHARDS = 4;
     private static final int KEYS = 120;
@@ -78,7 +78,10 @@ class RestoreScenarioTest {
         return rows;
     }
 
-    /** As the command does it: again and again, under the same name if nobody answered. */
+    /**
+     * Restores a batch of rows as the CLI does: retries until it succeeds, and reuses the request id if the outcome was
+     * unknown.
+     */
     private void restore(int shard, List<Response.Row> rows) {
         RequestId id = null;
         while (true) {

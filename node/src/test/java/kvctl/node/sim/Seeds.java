@@ -13,13 +13,16 @@ import org.junit.jupiter.params.provider.ArgumentsProvider;
 import org.junit.jupiter.params.provider.ArgumentsSource;
 import org.junit.jupiter.params.support.ParameterDeclarations;
 
-/** Runs a scenario on three seeds, or on those that {@link SeedRange#asked} reads from the command line. */
+/**
+ * Runs a test once for each of three default seeds, or for the seeds that {@link SeedRange#asked} reads from system
+ * properties.
+ */
 @Target(ElementType.METHOD)
 @Retention(RetentionPolicy.RUNTIME)
 @ParameterizedTest(name = "seed {0}")
 @ArgumentsSource(Seeds.Asked.class)
 @interface Seeds {
-    /** The seeds. */
+    /** Supplies the selected seeds as test arguments. */
     final class Asked implements ArgumentsProvider {
         @Override
         public Stream<Arguments> provideArguments(ParameterDeclarations parameters, ExtensionContext test) {

@@ -3,8 +3,9 @@ package kvctl.node.sim;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /**
- * Of the sharded store's scenarios of the MIT 6.5840 course those that look into nodes, with their bounds. The others are
- * cases of {@code kvctl verify}, which the tests of cli run on virtual time.
+ * The shardkv scenarios of the MIT 6.5840 course that need to inspect node internals, with the course's size limits.
+ * The other scenarios are cases of {@code kvctl verify}, which the tests of the cli module run on virtual time. The
+ * test methods have the names of the course's tests.
  */
 class ShardKvScenariosTest {
     @Seeds
@@ -36,7 +37,7 @@ class ShardKvScenariosTest {
         c.finish();
     }
 
-    /** HAZARDS G9. */
+    /** Checks that a group deletes a shard's data after the shard has migrated away (HAZARDS G9). */
     @Seeds
     void Challenge1Delete(long seed) {
         MitShards c = new MitShards(seed, 1);
@@ -64,7 +65,7 @@ class ShardKvScenariosTest {
         c.settle();
         c.sleep(1_000);
         c.checkAll();
-        c.sleep(8_000); // Groups that have ended are deleted some rows at a time, about every second.
+        c.sleep(8_000); // The data of a group that has left is deleted in batches, about one per second.
         long bytes = c.cluster.servers().stream()
                 .filter(server -> server.nodeId() > 3)
                 .mapToLong(server -> server.disk().tableBytes())

@@ -8,7 +8,10 @@ import kvctl.sim.Outcome;
 import kvctl.sim.SeedRange;
 import org.junit.jupiter.api.Test;
 
-/** Seeds of whole clusters with transactions, keys that end and watches. {@link SeedRange#asked} says how to run others. */
+/**
+ * Runs seeds of the whole-cluster simulation with transactions, TTLs and watches. See {@link SeedRange#asked} for how
+ * to select other seeds.
+ */
 class TxnSeedsTest {
     private static final int SEEDS = 6;
 

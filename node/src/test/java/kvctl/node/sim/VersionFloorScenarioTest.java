@@ -16,7 +16,10 @@ import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Txn;
 import kvctl.sim.Simulation;
 
-/** Nodes start with a version floor, as after a checkpoint restore, while shards move and clients are already sending requests. */
+/**
+ * Tests nodes that start with a minimum key version (the version floor), as after a checkpoint restore, while shards
+ * migrate and clients are already sending requests.
+ */
 class VersionFloorScenarioTest {
     private static final long FLOOR = 1L << 48;
     private static final long LIMIT_MS = 60_000;
@@ -51,7 +54,7 @@ class VersionFloorScenarioTest {
                 .isInstanceOfSatisfying(
                         KvException.class, e -> assertThat(e.code()).isEqualTo(KvException.Code.CONFLICT));
 
-        // Neither a move nor a restart applies the floor a second time.
+        // Neither a migration nor a restart applies the version floor a second time.
         cluster.awaitComplete(LIMIT_MS);
         cluster.reconfigure(KvCluster.leave("g1"), LIMIT_MS);
         cluster.awaitComplete(LIMIT_MS);
