@@ -24,8 +24,8 @@ import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
 
 /**
- * Answers requests: finds the group of a key, has writes proposed and reads granted, and turns results into responses.
- * One thread uses it: the node's loop.
+ * Routes client requests to the local replicas. It finds the group that serves a key, proposes writes, starts reads,
+ * and converts the results to responses. Only the node's event loop thread uses this class.
  */
 final class Router {
     private final Topology.Node self;
@@ -43,9 +43,11 @@ final class Router {
     private long nowMs;
 
     /**
-     * @param report of the node's state
-     * @param views that clients read
-     * @param newest map that this node knows, without leaders
+     * Creates a request router for the node's replicas.
+     *
+     * @param reporter builds the node's status responses
+     * @param views the shard snapshots that clients read page by page
+     * @param latestMap supplies the latest shard map that this node knows, without leader hints
      */
     Router(
             MultiRaft turn,
@@ -72,17 +74,17 @@ final class Router {
         return versionFloor;
     }
 
-    /** Now, on the clock that the replicas are given. */
+    /** Sets the current time on the replica clock. */
     void now(long replicaMs) {
         nowMs = replicaMs;
         groups.now(replicaMs);
     }
 
     /**
-     * Takes one request; it is answered now or at the end of a turn.
+     * Handles one client request. The response is sent immediately or at the end of an event-loop iteration.
      *
-     * @param realMs now, on the clock of the request's deadline
-     * @param replicaMs now, on the clock that the replicas are given
+     * @param realMs the current time on the clock that the request's deadline refers to
+     * @param replicaMs the current time on the replica clock
      */
     void take(PendingRequest pending, long realMs, long replicaMs) {
         if (realMs >= pending.deadlineMs()) {
@@ -139,18 +141,20 @@ final class Router {
         }
     }
 
-    /** Answers watches and has keys end, at the end of each turn. */
+    /**
+     * Responds to the watches that are ready and schedules key expiry. Called at the end of each event-loop iteration.
+     */
     void tick() {
         watches.tick(nowMs);
         timekeeper.tick(nowMs);
     }
 
-    /** The moment when the wait of a watch is over; that may be seen a little late. */
+    /** Returns the time at which the next pending watch times out. This timer may fire slightly late. */
     long nextTimerMs() {
         return watches.nextDeadlineMs();
     }
 
-    /** The moment when the next key ends. */
+    /** Returns the time at which the next key is due to expire. */
     long nextDeadlineMs() {
         return timekeeper.nextDeadlineMs();
     }
@@ -159,7 +163,7 @@ final class Router {
         watches.stop(this::refuseAtStop);
     }
 
-    // --- the controller ---
+    // --- Controller requests ---
 
     private void control(PendingRequest pending, Request request) {
         Controller controller = groups.controller();
@@ -188,7 +192,10 @@ final class Router {
         propose(pending, ShardMap.CONTROLLER, () -> Controller.reconfigure(change));
     }
 
-    /** Null unless there is a node that could not read the entry. */
+    /**
+     * Returns a rejection if some node runs a release that cannot decode entries of this protocol version, otherwise
+     * null.
+     */
     private Refused older(int version, boolean isThere) {
         String name = report.older(version, isThere);
         return name == null
@@ -234,7 +241,10 @@ final class Router {
         }
     }
 
-    /** Why a write to the shard is not even proposed; null if it may be. Who leads is asked by the turn. */
+    /**
+     * Returns the reason for rejecting a write to the shard without proposing it, or null if it may be proposed. A
+     * write on a follower passes this check, because {@link MultiRaft} rejects it.
+     */
     private Refused refusal(int groupId, int shardId, boolean small) {
         KvMachine machine = groups.machines().get(groupId);
         if (machine == null) {
@@ -246,7 +256,7 @@ final class Router {
         if (versionFloor.isPending(groupId, shardId)) {
             return restoring(shardId);
         }
-        // Clients ask again and again until the shard has arrived where it goes.
+        // Reject without proposing, because clients keep retrying until the shard has reached its new group.
         return machine.serves(shardId) ? noRoom(groupId, small) : notServed(groupId, shardId);
     }
 
@@ -290,7 +300,11 @@ final class Router {
         }
     }
 
-    /** A leader knows the time of a shard only when it has applied all that earlier leaders have stamped (HAZARDS T2). */
+    /**
+     * Proposes a command that carries the shard's current timestamp. A new leader rejects the request until it has
+     * applied all entries that earlier leaders timestamped, because only then does it know the shard's time (HAZARDS
+     * T2).
+     */
     private void proposeStamped(PendingRequest pending, int groupId, int shardId, LongFunction<byte[]> command) {
         if (turn.isSettled(groupId)) {
             propose(
@@ -307,7 +321,12 @@ final class Router {
         }
     }
 
-    /** @param command throws with a line for the user if the request makes no sense */
+    /**
+     * Encodes and proposes a command, or rejects the request if it is invalid.
+     *
+     * @param command encodes the command; it throws {@link IllegalArgumentException} with a user-facing message if the
+     *     request is invalid
+     */
     private void propose(PendingRequest pending, int groupId, Supplier<byte[]> command) {
         byte[] bytes;
         try {
@@ -319,7 +338,10 @@ final class Router {
         turn.propose(groupId, bytes, waiting(pending, groupId));
     }
 
-    /** Each request of a watch proves the leadership anew, so that none waits long at a node that is cut off. */
+    /**
+     * Handles a watch request. Every such request confirms leadership again, so that a watch does not wait long on a
+     * partitioned node.
+     */
     private void watch(PendingRequest pending, Request.Watch watch) {
         int groupId = watch.shardId() < shards() ? groupOf(watch.shardId()) : ShardMap.NO_GROUP;
         Refused refusal = groups.machines().containsKey(groupId) ? older(Hello.KEEPS_TIME, false) : notHere(groupId);
@@ -332,7 +354,10 @@ final class Router {
         }
     }
 
-    /** A follower may be asked, too: so replicas can be compared. */
+    /**
+     * Opens a snapshot view of a shard or reads its next page. Followers serve this request too, so that replicas can
+     * be compared.
+     */
     private void readView(PendingRequest pending, Request.ReadView view) {
         if (view.viewId() != 0) {
             pending.answer(
@@ -342,7 +367,8 @@ final class Router {
         int groupId = view.shardId() < shards() ? groupOf(view.shardId()) : ShardMap.NO_GROUP;
         boolean isHere = groups.machines().containsKey(groupId);
         if (isHere && pending.freshness() != null && pending.freshness().level() == Freshness.Level.STALE) {
-            waiting(pending, groupId).done(0, null); // What is left after most disks were lost has no leader.
+            // Needs no leader, because a group that has lost most of its disks cannot elect one.
+            waiting(pending, groupId).done(0, null);
         } else if (isHere) {
             turn.readHere(groupId, waiting(pending, groupId));
         } else {
@@ -366,8 +392,9 @@ final class Router {
     }
 
     /**
-     * The group that is asked for a shard: one here that serves it as far as its replica has applied, else the map's owner.
-     * Whether it may answer is decided when the request is applied or the read served (HAZARDS G4).
+     * Returns the group to which requests for a shard are routed. It prefers a local group that serves the shard
+     * according to its applied state, and otherwise uses the shard map. Whether the group really serves the shard is
+     * decided later, when the write is applied or the read is served (HAZARDS G4).
      */
     private int groupOf(int shardId) {
         int owner = newest.get().shardGroups()[shardId];
@@ -414,7 +441,10 @@ final class Router {
         return leaders.map().shardGroups().length;
     }
 
-    /** For {@link RequestCallback#done}: the write was applied or accepted, or the read may be served now. */
+    /**
+     * Completes a request once its write has been applied or accepted by the leader, or once its read may be served.
+     * Called by {@link RequestCallback#done}.
+     */
     void done(RequestCallback waiting, long index, Object reply) {
         PendingRequest pending = waiting.pending();
         Request request = pending.request();
@@ -425,7 +455,8 @@ final class Router {
                 && versionFloor.isPending(waiting.groupId(), shardRead(request))) {
             pending.answer(restoring(shardRead(request)));
         } else if (request instanceof Request.Get get) {
-            boolean mayWait = reply == null && waiting.relaxedTo() != Freshness.Level.STALE; // For one tick only.
+            // A read waits for at most one expiry tick.
+            boolean mayWait = reply == null && waiting.relaxedTo() != Freshness.Level.STALE;
             serve(waiting, get, mayWait);
         } else if (request instanceof Request.Watch watch) {
             watches.add(pending, watch, waiting.groupId(), nowMs);
@@ -460,7 +491,12 @@ final class Router {
         return refused(Code.BUSY, "Shard " + shardId + " is still being restored from a checkpoint.", 0);
     }
 
-    /** @param mayWait for the entry that ends the key, if its time has come; without room for that entry the get is refused */
+    /**
+     * Serves a get from the local state machine.
+     *
+     * @param mayWait whether to wait for the entry that expires the key if its TTL has elapsed; the get is rejected if
+     *     there is no disk space for that entry
+     */
     private void serve(RequestCallback waiting, Request.Get get, boolean mayWait) {
         int groupId = waiting.groupId();
         int shardId = Shards.of(get.key(), shards());
@@ -477,7 +513,7 @@ final class Router {
         waiting.pending().answer(answer);
     }
 
-    /** For {@link RequestCallback#failed}. */
+    /** Converts a Raft failure to a rejection and sends it to the client. Called by {@link RequestCallback#failed}. */
     void failed(RequestCallback waiting, CompletionCallback.Failure why) {
         int groupId = waiting.groupId();
         boolean write = changes(waiting.pending().request());
@@ -499,12 +535,15 @@ final class Router {
         waiting.pending().answer(answer);
     }
 
-    /** Refuses a request that was never begun, because the node stops. */
+    /** Rejects a request that was never started because the node is shutting down. */
     void refuseAtStop(PendingRequest pending) {
         pending.answer(refused(Code.NOT_LEADER, self.name() + " is stopping.", 0));
     }
 
-    /** A proposal of it may be applied, so without an answer its outcome is unknown (HAZARDS E10). */
+    /**
+     * Returns whether the request changes replicated state. The proposal of such a request may still be applied after a
+     * failure, so its outcome is unknown without a response (HAZARDS E10).
+     */
     private static boolean changes(Request request) {
         return request instanceof Request.Write
                 || request instanceof Request.Transact
@@ -525,7 +564,7 @@ final class Router {
             return refused(Code.WRONG_GROUP, report.outside(), 0);
         }
         int member = groups.memberElsewhere(groupId);
-        if (member != 0) { // Clients that know where the group was would ask this node again.
+        if (member != 0) { // Redirect the client, or one with an outdated map would keep retrying this node.
             String message = "%s no longer has a replica of %s, but %s does."
                     .formatted(self.name(), leaders.name(groupId), leaders.nodeName(member));
             return refused(Code.NOT_LEADER, message, member);
@@ -533,7 +572,10 @@ final class Router {
         return refused(Code.WRONG_GROUP, "%s has no replica of %s.".formatted(self.name(), leaders.name(groupId)), 0);
     }
 
-    /** Null if the group, led here, may take it (HAZARDS D12). */
+    /**
+     * Returns a rejection if the group, which this node leads, has too little disk space for the write, otherwise null
+     * (HAZARDS D12).
+     */
     private Refused noRoom(int groupId, boolean small) {
         String full = groups.room().fullNode(newest.get(), groupId, small, id -> isAlive(groupId, id));
         return full == null
@@ -565,7 +607,8 @@ final class Router {
         if (!leaders.leads(groupId)) {
             return leaders.notLeader(groupId);
         }
-        if (isAlive(groupId, transfer.toNodeId())) { // Writes wait until the other one has everything.
+        if (isAlive(groupId, transfer.toNodeId())) {
+            // Skip an unresponsive target, because writes are blocked until the target has caught up.
             turn.transferLeadership(groupId, transfer.toNodeId(), nowMs);
         }
         return new Response.Ok();

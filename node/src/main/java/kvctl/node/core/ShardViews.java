@@ -10,8 +10,8 @@ import kvctl.protocol.Response.Code;
 import kvctl.protocol.Response.Refused;
 
 /**
- * Shards as they were at some moment, each for somebody who reads it page by page. What is overwritten meanwhile keeps
- * its room, so there are few, and who stops reading loses his (HAZARDS A1, D16).
+ * Holds the point-in-time snapshots of shards (views) that clients read page by page. An open view pins data that has
+ * since been overwritten, so the number of views is limited and an idle view is closed (HAZARDS A1, D16).
  */
 final class ShardViews {
     private static final int MOST = 8;
@@ -22,12 +22,19 @@ final class ShardViews {
 
     private record Open(ShardView view, long readMs) {}
 
-    /** @param random for names that no other node and no other life of this one gives */
+    /**
+     * Creates a registry with no open views.
+     *
+     * @param random generates view ids that do not collide with those of other nodes or of earlier runs of this node
+     */
     ShardViews(RandomGenerator random) {
         this.random = random;
     }
 
-    /** The first page of a shard as it is now. Not inside a transaction. */
+    /**
+     * Opens a view of the shard's current state and returns its first page. Must not be called inside a storage
+     * transaction.
+     */
     Response open(KvMachine machine, int shardId, long nowMs) {
         if (open.size() >= MOST) {
             return new Refused(Code.BUSY, "The node is already keeping " + MOST + " shards for readers.", 0);
@@ -36,12 +43,12 @@ final class ShardViews {
         if (view == null) {
             return new Refused(Code.WRONG_GROUP, "Shard " + shardId + " is not served here.", 0);
         }
-        long id = random.nextLong() | 1; // Never 0, which asks for a new one.
+        long id = random.nextLong() | 1; // Never 0, because a request with id 0 opens a new view.
         open.put(id, new Open(view, nowMs));
         return read(id, new byte[0], nowMs);
     }
 
-    /** A page of one that was opened; with the last page it is closed. */
+    /** Returns a page of an open view, and closes the view after its last page. */
     Response read(long id, byte[] from, long nowMs) {
         Open found = open.get(id);
         if (found == null) {
@@ -57,7 +64,7 @@ final class ShardViews {
         return new Response.ViewPage(id, page);
     }
 
-    /** Closes what nobody has read for a while. */
+    /** Closes the views that have not been read for {@link #IDLE_TIMEOUT_MS}. */
     void expire(long nowMs) {
         open.values().removeIf(each -> {
             boolean idle = nowMs - each.readMs() >= IDLE_MS;

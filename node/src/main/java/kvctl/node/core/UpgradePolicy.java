@@ -18,7 +18,10 @@ final class UpgradePolicy {
         this.report = report;
     }
 
-    /** Returns the command to propose: the given one, wrapped if it is to upgrade its shard. */
+    /**
+     * Returns the command to propose: the given command, wrapped in an {@link UpgradeCommand} if its shard is due for
+     * an upgrade.
+     */
     byte[] wrapIfDue(int groupId, int shardId, byte[] command, boolean isTransaction) {
         boolean isDue = !groups.machines().get(groupId).isUpgraded(shardId) && mayUpgrade(isTransaction);
         return isDue ? UpgradeCommand.wrap(command) : command;

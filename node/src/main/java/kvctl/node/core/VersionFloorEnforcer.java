@@ -17,7 +17,7 @@ final class VersionFloorEnforcer {
     private final ReplicaManager groups;
     private final Set<Integer> groupsWithProposal = new HashSet<>();
 
-    /** 0 if the node was never restored from a checkpoint. */
+    /** The version floor, or 0 if the node was never restored from a checkpoint. */
     private long floor;
 
     VersionFloorEnforcer(MultiRaft turn, ReplicaManager groups) {

@@ -7,9 +7,12 @@ import kvctl.node.kv.KvMachine;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
-/** The requests of watches that wait for a first event. Each is answered in time, also if there is none. */
+/**
+ * Holds long-polling watch requests until their first event arrives. A request that sees no event gets an empty
+ * response when its wait time is over.
+ */
 final class Watches {
-    /** Requests that may wait, and for how long (HAZARDS A1). */
+    /** The maximum number of pending watch requests. The next constant limits how long each one waits (HAZARDS A1). */
     private static final int MOST = 2048;
 
     private static final long LONGEST_WAIT_MS = 5000;
@@ -18,13 +21,14 @@ final class Watches {
     private final List<Open> open = new ArrayList<>();
     private long nextMs = Long.MAX_VALUE;
 
+    /** A watch request that is waiting for its first event. */
     private static final class Open {
         final PendingRequest pending;
         final Request.Watch watch;
         final int groupId;
         final long untilMs;
 
-        /** Up to this version there was nothing for it. */
+        /** The shard version up to which no event has matched this watch. */
         long afterVersion;
 
         Open(PendingRequest pending, Request.Watch watch, int groupId, long untilMs) {
@@ -40,7 +44,7 @@ final class Watches {
         this.groups = groups;
     }
 
-    /** Takes a request whose group was found to be led here. */
+    /** Registers a watch request after this node has confirmed that it leads the request's group. */
     void add(PendingRequest pending, Request.Watch watch, int groupId, long nowMs) {
         long waitMs = watch.afterVersion() == Request.Watch.NOW ? 0 : Math.min(watch.waitMs(), LONGEST_WAIT_MS);
         if (open.size() < MOST) {
@@ -52,7 +56,7 @@ final class Watches {
         }
     }
 
-    /** Answers the watches that have events or have waited enough, at the end of each turn. */
+    /** Responds to the watches that have events or have timed out. Called at the end of each event-loop iteration. */
     void tick(long nowMs) {
         nextMs = Long.MAX_VALUE;
         if (!open.isEmpty()) {
@@ -60,7 +64,7 @@ final class Watches {
         }
     }
 
-    /** @return false if it waits on */
+    /** Responds to the watch if it has events, has timed out or must be rejected. Returns false if it keeps waiting. */
     private boolean answer(Open each, long nowMs) {
         Response answer = each.pending.isDoorFull() ? PendingRequest.DOOR_FULL : events(each);
         if (answer instanceof Response.Events found && found.events().isEmpty() && nowMs < each.untilMs) {

@@ -4,28 +4,33 @@ import kvctl.node.control.ControlMessage;
 import kvctl.raft.Message;
 
 /**
- * A message of another node's replica, or a note of that node, as it waits for the loop.
+ * A Raft message or control message from another node, queued for the event loop.
  *
- * @param from node id that the sender proved in its hello
- * @param groupId of the message
- * @param message null if it is a note
- * @param note null if it is a message
- * @param bytes its size on the wire; what the inbox counts against its bound
+ * @param from the node id that the sender authenticated with in its handshake
+ * @param groupId the group that the Raft message belongs to
+ * @param message the Raft message, or null if this is a control message
+ * @param controlMessage the control message, or null if this is a Raft message
+ * @param bytes the size on the wire, which counts against the inbox's limit
  */
 public record InboundMessage(int from, int groupId, Message message, ControlMessage note, int bytes) {
-    /** In the lane of the log: large, or not to overtake what is. */
+    /**
+     * Returns whether the message belongs in the inbox's log queue, because it is large or must not overtake a large
+     * message.
+     */
     boolean isBulk() {
         return note == null
                 ? isOrdered(message)
                 : note instanceof ControlMessage.Piece || note instanceof ControlMessage.MapNews;
     }
 
-    /** Such messages of a group must arrive in the order they were sent in. */
+    /**
+     * Returns whether the message must be delivered in sending order relative to its group's other ordered messages.
+     */
     public static boolean isOrdered(Message message) {
         return message instanceof Message.AppendEntries || message instanceof Message.InstallSnapshot;
     }
 
-    /** A peer that is well says something to it, whatever it is. */
+    /** Returns whether a healthy peer always replies to this message, whatever its content. */
     public static boolean isAnswered(Message message) {
         return message instanceof Message.AppendEntries
                 || message instanceof Message.PreVote

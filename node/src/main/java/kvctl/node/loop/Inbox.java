@@ -10,15 +10,20 @@ import java.util.function.IntPredicate;
 import kvctl.node.core.PendingRequest;
 
 /**
- * Messages and requests that wait for the loop: many threads put in, the loop takes out. Everything is bounded (HAZARDS
- * A1); what does not fit is not taken, and the caller tells the sender.
+ * The bounded input queue of the event loop. Many threads add messages and requests, and the loop drains them. Input
+ * that exceeds a limit is not accepted (HAZARDS A1): a message is dropped, and for a request the caller notifies the
+ * client.
  *
- * <p>Three lanes, served in this order (HAZARDS A3). <b>Control</b>: votes, answers, whatever is small and order-free.
- * <b>Log</b>: AppendEntries with or without entries and snapshot chunks, in the order they came, because a heartbeat
- * that overtakes the entries before it looks like a gap. <b>Requests</b>: requests of clients; they never delay the others.
+ * <p>There are three queues, which are served in this order (HAZARDS A3):
+ * <ol>
+ * <li><b>Control</b>: votes, replies and all other small messages whose order does not matter.
+ * <li><b>Log</b>: AppendEntries, with or without entries, and snapshot chunks. They stay in arrival order, because a
+ *     heartbeat that overtook earlier entries would look like a gap in the log.
+ * <li><b>Requests</b>: client requests, which never delay the other two queues.
+ * </ol>
  */
 public final class Inbox {
-    /** What one turn takes at most. */
+    /** The maximum number of client requests that one event-loop iteration processes. */
     static final int TURN_REQUESTS = 1024;
 
     static final long TURN_BYTES = 4 << 20;
@@ -38,12 +43,15 @@ public final class Inbox {
     private Executor atLast = Runnable::run;
     private Runnable onRequest = () -> {};
 
-    /** The loop sleeps, and nothing has come that will wake it. */
+    /** True while the event loop is sleeping and no input has scheduled a wake-up yet. */
     private boolean waiting;
 
     private boolean woken;
 
-    /** Bounds: control messages, bytes of the log lane, waiting requests and their bytes. */
+    /**
+     * Creates an inbox with limits on the number of control messages, the bytes in the log queue, and the number and
+     * total bytes of queued requests.
+     */
     public Inbox(int maxControl, long maxLogBytes, int maxRequests, long maxRequestBytes) {
         this.maxControl = maxControl;
         this.maxLogBytes = maxLogBytes;
@@ -52,23 +60,28 @@ public final class Inbox {
     }
 
     /**
-     * The loop is woken once for all that comes at a time: with the first request alone its turn would be nearly empty, and the next
-     * ones had to wait for the end of it.
+     * Defers waking the event loop until a whole burst of input has been queued. If the first request woke the loop,
+     * that iteration would be nearly empty and the following requests would have to wait for it to finish.
      *
-     * @param last runs what is to be done when everything was put in that is there now; from the thread that puts in
+     * @param executor runs the wake-up task after all currently available input has been queued; it is called on the
+     *     producer's thread
      */
     public Inbox wokenBy(Executor last) {
         atLast = last;
         return this;
     }
 
-    /** An inbox for an owner with no thread that waits here. @param arrived runs when a request comes into an inbox that has none */
+    /**
+     * Sets a listener for new requests, for an owner that has no thread waiting on this inbox.
+     *
+     * @param listener runs when a request is added while no other request is queued
+     */
     public Inbox telling(Runnable arrived) {
         onRequest = arrived;
         return this;
     }
 
-    /** Takes messages of one frame; those over the bound are dropped, Raft sends again. */
+    /** Queues the messages of one frame. Messages over the limit are dropped, and Raft retransmits them. */
     public void offer(List<InboundMessage> mails) {
         lock.lock();
         try {
@@ -93,7 +106,8 @@ public final class Inbox {
             waiting = false;
             atLast.execute(this::signal);
         } else if (requests.size() >= TURN_REQUESTS || logBytes + requestBytes >= TURN_BYTES) {
-            filled.signal(); // No turn takes more, and what is small and urgent need not wait for the rest.
+            // The batch is full, so wake the loop now: small urgent messages need not wait for the rest of the burst.
+            filled.signal();
         }
     }
 
@@ -106,7 +120,7 @@ public final class Inbox {
         }
     }
 
-    /** False if there is no room: the request was not taken. */
+    /** Queues a client request. Returns false, without queuing it, if the request queue is full. */
     public boolean offer(PendingRequest pending) {
         lock.lock();
         try {
@@ -125,7 +139,7 @@ public final class Inbox {
         }
     }
 
-    /** Requests that wait. */
+    /** Returns the number of queued client requests. */
     public int requests() {
         lock.lock();
         try {
@@ -135,7 +149,7 @@ public final class Inbox {
         }
     }
 
-    /** Loses what waits of these nodes, which by now are cut off. */
+    /** Discards the queued messages from the given nodes, which have since been partitioned from this node. */
     public void forget(IntPredicate nodes) {
         lock.lock();
         try {
@@ -147,7 +161,7 @@ public final class Inbox {
         }
     }
 
-    /** Ends the loop's waiting, now or the next time it would begin. */
+    /** Wakes the event loop. If the loop is not waiting, its next wait returns immediately. */
     public void wake() {
         lock.lock();
         try {
@@ -158,7 +172,7 @@ public final class Inbox {
         }
     }
 
-    /** Waits until there is something, {@link #wake} is called, or {@code timeoutMs} is over. */
+    /** Blocks until input is available, {@link #wake} is called, or {@code timeoutMs} has elapsed. */
     void await(long timeoutMs) {
         lock.lock();
         try {
@@ -169,8 +183,8 @@ public final class Inbox {
             }
             woken = false;
         } catch (InterruptedException e) {
-            // No thread may interrupt the loop: the disk's channel would be closed under it (HAZARDS D3). Catching has
-            // cleared the flag, which is what counts; the loop just comes round early.
+            // The loop must not run with its interrupt flag set, because that would close the storage's file channel
+            // (HAZARDS D3). The exception has cleared the flag, so the only effect is an early iteration.
             woken = false;
         } finally {
             lock.unlock();
@@ -178,7 +192,7 @@ public final class Inbox {
     }
 
     /**
-     * Moves one turn's worth to the lists: all control messages, then log messages up to about {@code maxBytes}, then
+     * Moves one batch to the given lists: all control messages, then log messages up to about {@code maxBytes}, then
      * requests up to {@code maxCount} and about {@code maxBytes}.
      */
     public void drain(List<InboundMessage> mails, List<PendingRequest> taken, int maxCount, long maxBytes) {

@@ -9,25 +9,25 @@ import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
-/** Counts and times of a node, from its start on. Safe for use by many threads; counting costs next to nothing. */
+/** The counters and latency histograms of a node, accumulated since it started. Thread-safe, and cheap to update. */
 public final class Metrics {
-    /** Things that happen now and then. */
+    /** The infrequent events that are counted. */
     public enum Event {
-        /** A group has another leader, or none. */
+        /** A group's leader changed, or the group lost its leader. */
         LEADER_CHANGED,
-        /** A log was cut behind a snapshot. */
+        /** A Raft log was compacted after a snapshot. */
         LOG_CUT,
-        /** A whole snapshot came from another node. */
+        /** A complete snapshot was received from another node. */
         SNAPSHOT_RECEIVED
     }
 
-    /** Upper ends of the ranges that times are counted in, in seconds; what is longer is in the last one. */
+    /** The upper bounds of the histogram buckets, in seconds. One additional bucket counts all longer durations. */
     public static final double[] BOUNDS_S = {
         0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5
     };
 
     private static final Response.Code[] CODES = Response.Code.values();
-    /** The kinds of requests: each {@link Op}, then transactions, watches, and those about the cluster. */
+    /** The request kinds: one per {@link Op}, followed by transactions, watches and cluster requests. */
     private static final List<String> KINDS = Stream.concat(
                     Stream.of(Op.values()).map(Op::word), Stream.of("txn", "watch", "other"))
             .toList();
@@ -36,7 +36,7 @@ public final class Metrics {
     private static final int WATCH = KINDS.indexOf("watch");
     private static final int OTHER = KINDS.indexOf("other");
 
-    /** Times, by the range that they fall into. */
+    /** A histogram of durations with the buckets of {@link #BUCKET_BOUNDS_SECONDS}. */
     public static final class Times {
         private final LongAdder[] counts = adders(BOUNDS_S.length + 1);
         private final LongAdder sumNs = new LongAdder();
@@ -50,7 +50,7 @@ public final class Metrics {
             sumNs.add(ns);
         }
 
-        /** One more than there are {@link #BOUNDS_S}. */
+        /** Returns the count of each bucket. There is one more bucket than there are {@link #BUCKET_BOUNDS_SECONDS}. */
         public long[] counts() {
             long[] sums = new long[counts.length];
             for (int i = 0; i < sums.length; i++) {
@@ -65,14 +65,16 @@ public final class Metrics {
     }
 
     /**
-     * @param kind word of an {@link Op}, txn, watch, or other if it was about the cluster
-     * @param outcome ok, or the reason of the refusal
+     * The number of responses for one combination of request kind and outcome.
+     *
+     * @param kind the name of an {@link Op}, {@code txn}, {@code watch}, or {@code other} for cluster requests
+     * @param outcome {@code ok}, or the rejection code in lower case
      */
     public record Answered(String kind, String outcome, long count) {}
 
     private final LongAdder[] events = adders(Event.values().length);
 
-    /** The counts of answers, by kind. */
+    /** The response counters, indexed by request kind and then by outcome. */
     private final LongAdder[][] answers = new LongAdder[KINDS.size()][];
 
     private final Times reads = new Times();
@@ -98,7 +100,11 @@ public final class Metrics {
         events[event.ordinal()].increment();
     }
 
-    /** @param sinceNs when the request came in, as {@link System#nanoTime} told it */
+    /**
+     * Counts a response and, for reads and writes, records its latency.
+     *
+     * @param receivedNs the {@link System#nanoTime} at which the request arrived
+     */
     public void answered(Request request, Response response, long sinceNs) {
         Op op = request.op();
         int outcome = response instanceof Response.Refused refused
@@ -116,7 +122,7 @@ public final class Metrics {
         return events[event.ordinal()].sum();
     }
 
-    /** Those that happened. */
+    /** Returns the response counts of all combinations of request kind and outcome that have occurred. */
     public List<Answered> answered() {
         List<Answered> all = new ArrayList<>();
         for (int kind = 0; kind < answers.length; kind++) {
@@ -132,22 +138,25 @@ public final class Metrics {
         return all;
     }
 
-    /** From a read's arrival to its answer. */
+    /** Returns the histogram of read latencies, from the arrival of the request to its response. */
     public Times reads() {
         return reads;
     }
 
-    /** The same of writes. */
+    /** Returns the histogram of write latencies, from the arrival of the request to its response. */
     public Times writes() {
         return writes;
     }
 
-    /** Stretches in which the loop did not run though it should have: a stopped process, a collection, a slow disk. */
+    /**
+     * Returns the histogram of event loop stalls, such as those caused by a paused process, garbage collection or a
+     * slow disk.
+     */
     public Times pauses() {
         return pauses;
     }
 
-    /** Of durable commits: each is one flush of the disk, for all groups. */
+    /** Returns the histogram of storage commit latencies. Each commit is one disk flush for all groups. */
     public Times commits() {
         return commits;
     }

@@ -11,19 +11,27 @@ import kvctl.raft.Outbox;
 import kvctl.raft.RaftStatus;
 
 /**
- * The last things that happened in this node, for who watches it. Votes are read off the messages that leave, elections
- * off the state of replicas; the rest is told by {@link Transitions}. One thread uses it: the node's loop.
+ * A bounded in-memory log of the node's recent events, for diagnostics clients. Votes are derived from outgoing Raft
+ * messages and elections from changes in replica state; {@link StateChangeLogger} adds all other events. Only the
+ * node's event loop thread uses this class.
  */
 public final class NodeEventLog implements Outbox {
     private final ArrayDeque<NodeSight.Event> events = new ArrayDeque<>();
 
-    /** Those of a node that was started anew go on above the old ones: nothing happens every millisecond. */
+    /**
+     * The number of the last event. It starts at the wall-clock time in ms, so numbers keep increasing across restarts
+     * as long as there is less than one event per millisecond.
+     */
     private long number;
 
     private final LongSupplier wallMs;
     private boolean votes;
 
-    /** @param wallMs dates the events */
+    /**
+     * Creates an empty event log.
+     *
+     * @param wallMs supplies the wall-clock timestamps of events
+     */
     public NodeEventLog(LongSupplier wallMs) {
         this.wallMs = wallMs;
         this.number = wallMs.getAsLong();
@@ -32,7 +40,7 @@ public final class NodeEventLog implements Outbox {
     @Override
     public void send(int groupId, int to, Message message) {
         if (message instanceof Message.AppendEntries || message instanceof Message.AppendEntriesReply) {
-            return; // Nearly all are.
+            return; // Fast path: almost all messages are of these two types.
         }
         hear(message);
         if (message instanceof Message.RequestVoteReply reply) {
@@ -44,7 +52,10 @@ public final class NodeEventLog implements Outbox {
         }
     }
 
-    /** Who gets no vote asks again and again. */
+    /**
+     * Records a granted or denied vote. Consecutive denials for the same candidate are recorded once, because a
+     * candidate that gets no vote keeps retrying.
+     */
     private void answered(int groupId, int to, boolean granted, long term) {
         NodeSight.Event last = events.peekLast();
         boolean again = last != null
@@ -57,7 +68,11 @@ public final class NodeEventLog implements Outbox {
         }
     }
 
-    /** Notes what lies between two states of a replica. @param nowMs on the clock that the replica is given */
+    /**
+     * Records the election events that are implied by two successive states of a replica.
+     *
+     * @param nowMs the current time on the replica clock
+     */
     public void changed(RaftStatus before, RaftStatus now, long nowMs) {
         int self = now.nodeId();
         boolean another = now.currentTerm() > before.currentTerm();
@@ -70,7 +85,7 @@ public final class NodeEventLog implements Outbox {
             add("steps-down", now.groupId(), before.currentTerm(), 0, 0, why);
         }
         boolean gaveUp = stands || now.role() != RaftStatus.Role.FOLLOWER;
-        // Before its time a replica stands only if the leader asks it to.
+        // An election before the deadline is a leadership transfer, not a sign of an unresponsive leader.
         if (gaveUp && !led && before.leaderId() != 0 && nowMs >= before.electionDeadlineMs()) {
             long silentMs = nowMs - before.electionDeadlineMs() + before.electionTimeoutMs();
             add("silence", now.groupId(), before.currentTerm(), before.leaderId(), silentMs, "");
@@ -85,7 +100,7 @@ public final class NodeEventLog implements Outbox {
         }
     }
 
-    /** A message that came or left. */
+    /** Sets the vote activity flag if this incoming or outgoing message is a vote request or a vote reply. */
     void hear(Message message) {
         votes |= message instanceof Message.PreVote
                 || message instanceof Message.PreVoteReply
@@ -93,18 +108,24 @@ public final class NodeEventLog implements Outbox {
                 || message instanceof Message.RequestVoteReply;
     }
 
-    /** Whether there were votes since the last call: then more may have changed than in other turns. */
+    /**
+     * Returns whether any vote messages were seen since the last call, and clears the flag. Replica states are
+     * especially likely to have changed in that case.
+     */
     boolean takeVotes() {
         boolean taken = votes;
         votes = false;
         return taken;
     }
 
-    /** Notes the faults that have begun or ended. Each is its id, a blank, and what was asked for. */
+    /**
+     * Records the injected faults that were added or removed. Each string is the fault's id, a space, and its
+     * specification.
+     */
     public void faults(Collection<String> before, Collection<String> now) {
         List<String> ids = now.stream().map(NodeEventLog::id).toList();
         now.stream().filter(fault -> !before.contains(fault)).forEach(fault -> add("fault", 0, 0, 0, 0, fault));
-        // One that took the place of another, as a new factor of slow motion does, has not healed it.
+        // A fault that was replaced under the same id, such as slow motion with a new factor, does not count as healed.
         before.stream().filter(fault -> !ids.contains(id(fault))).forEach(fault -> add("healed", 0, 0, 0, 0, fault));
     }
 
@@ -112,7 +133,10 @@ public final class NodeEventLog implements Outbox {
         return fault.split(" ", 2)[0];
     }
 
-    /** The fields are those of {@link NodeSight.Event}. */
+    /**
+     * Appends an event, evicting the oldest one if the log is full. The parameters are the fields of
+     * {@link NodeSight.Event}.
+     */
     public void add(String kind, int groupId, long term, int peerId, long value, String text) {
         if (events.size() == Limits.SIGHT_EVENTS_MAX) {
             events.remove();
@@ -120,7 +144,7 @@ public final class NodeEventLog implements Outbox {
         events.add(new NodeSight.Event(++number, wallMs.getAsLong(), kind, groupId, term, peerId, value, text));
     }
 
-    /** Those with a higher number, the oldest first. */
+    /** Returns the events whose number is greater than {@code lastSeen}, oldest first. */
     public List<NodeSight.Event> after(long known) {
         return events.stream().filter(event -> event.number() > known).toList();
     }

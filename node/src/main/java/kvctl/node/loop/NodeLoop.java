@@ -19,12 +19,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The one thread that touches replicas, state machines and the disk (HAZARDS R17). Other threads talk to it by the
- * {@link Inbox}. Each round is a turn: drain, step, send early, save, send late, apply, answer. Between
- * rounds it sleeps until the next timer or input; it never polls.
+ * The node's event loop: the only thread that accesses replicas, state machines and storage (HAZARDS R17). Other
+ * threads communicate with it through the {@link Inbox}. Each iteration drains the inbox, steps the replicas, sends the
+ * messages that need no durability, persists, sends the remaining messages, applies committed entries and responds to
+ * clients. Between iterations the thread sleeps until the next timer or input; it never polls.
  *
- * <p>It is never interrupted: an interrupt would close the disk's file under it (HAZARDS D3). Whatever it does not
- * expect stops the node (HAZARDS R18, D8).
+ * <p>The thread must never be interrupted, because an interrupt would close the storage's file channel (HAZARDS D3).
+ * Any unexpected exception stops the node (HAZARDS R18, D8).
  */
 public final class NodeLoop {
     private static final Logger LOG = LoggerFactory.getLogger(NodeLoop.class);
@@ -33,7 +34,10 @@ public final class NodeLoop {
 
     private static final long TIMER_GRID_MS = 20;
 
-    /** Followers hear of a commit so much later if no entry follows that would tell them; a client's next write comes sooner. */
+    /**
+     * The delay before a leader announces a new commit index if no later entry carries it to the followers. A client's
+     * next write usually arrives sooner.
+     */
     private static final long TELL_COMMITS_MS = 3;
 
     private static final long WATCH_EVERY_MS = 20;
@@ -63,17 +67,19 @@ public final class NodeLoop {
     private volatile boolean stopping;
 
     /**
-     * The receivers of what a turn has collected.
+     * The destinations for the output of an event-loop iteration.
      *
-     * @param messages writes what was sent to peers
-     * @param answers writes what was answered to clients
-     * @param metrics where the loop counts what it does
+     * @param flushMessages flushes the buffered messages to peers
+     * @param flushResponses flushes the buffered responses to clients
+     * @param metrics the metrics that the loop updates
      */
     public record Links(Runnable messages, Runnable answers, Metrics metrics) {}
 
     /**
-     * @param faults of the clock, and where probes arrive
-     * @param fatal gets what ended the loop against its will; the loop has ended then, nothing was closed
+     * Creates the event loop without starting its thread.
+     *
+     * @param faults supplies injected clock faults and receives link probes
+     * @param fatalErrorHandler receives any exception that terminates the loop; nothing has been closed at that point
      */
     public NodeLoop(Inbox inbox, Core core, Storage storage, Links links, Faults faults, Consumer<Throwable> fatal) {
         this.inbox = inbox;
@@ -94,13 +100,16 @@ public final class NodeLoop {
         thread.start();
     }
 
-    /** Asks the loop to hand over leadership where that is quick, fail all waiters and end. Returns at once. */
+    /**
+     * Asks the loop to transfer leadership where that can be done quickly, fail all pending requests and exit. Does not
+     * block.
+     */
     public void stop() {
         stopping = true;
         inbox.wake();
     }
 
-    /** True if the loop ended in time. */
+    /** Waits for the event loop to exit, and returns false if it does not exit within the timeout. */
     public boolean awaitEnd(long timeoutMs) {
         try {
             return ended.await(timeoutMs, TimeUnit.MILLISECONDS);
@@ -112,7 +121,8 @@ public final class NodeLoop {
 
     private void run() {
         try {
-            transitions.look(clock.read(RealClock.nowMs(), 0)); // Else who is elected in the first turn is no news.
+            // Record the initial state, or an election in the first iteration would not be seen as a change.
+            transitions.look(clock.read(RealClock.nowMs(), 0));
             turnedMs = RealClock.nowMs();
             while (!stopping) {
                 turn();
@@ -135,8 +145,8 @@ public final class NodeLoop {
             inbox.await(sleepMs);
         }
         inbox.drain(mails, requests, Inbox.TURN_REQUESTS, Inbox.TURN_BYTES);
-        // Only now: the process may have stood still before it looked into the inbox, and must not answer as of then
-        // (C7).
+        // Read the clock only after draining the inbox. The process may have been paused before the drain, and must not
+        // serve the new requests with a time from before the pause (C7).
         long realMs = RealClock.nowMs();
         long now = clock.read(realMs, sleepMs);
         long lateMs = realMs - turnedMs - Math.max(0, sleepMs);
@@ -168,7 +178,8 @@ public final class NodeLoop {
         links.messages().run();
         ways.after(RequestTracer.Part.ANSWERED);
         links.answers().run();
-        if (diary.takeVotes() || realMs - watchedMs >= WATCH_EVERY_MS) { // Who watches is not in slow motion.
+        if (diary.takeVotes() || realMs - watchedMs >= WATCH_EVERY_MS) {
+            // Uses real time, because observers are not subject to slow motion.
             watchedMs = realMs;
             if (transitions.look(now)) {
                 core.refreshMap();
@@ -223,8 +234,9 @@ public final class NodeLoop {
     }
 
     /**
-     * Timers fire on a coarse grid, so that the heartbeats of all groups led here fall into one turn and into one frame
-     * per peer; otherwise an idle node would wake for each group. The grid's phase differs from node to node.
+     * Rounds a deadline up to a coarse timer grid, so that the heartbeats of all locally led groups share one iteration
+     * and one frame per peer. Otherwise an idle node would wake up once per group. The phase of the grid differs
+     * between nodes.
      */
     private long onGrid(long dueMs) {
         return dueMs > Long.MAX_VALUE - TIMER_GRID_MS ? dueMs : dueMs + Math.floorMod(phaseMs - dueMs, TIMER_GRID_MS);

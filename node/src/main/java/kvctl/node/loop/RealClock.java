@@ -2,11 +2,14 @@ package kvctl.node.loop;
 
 import java.util.concurrent.TimeUnit;
 
-/** The monotonic clock of this process. What clients and connections wait for is on it; replicas have one of their own. */
+/**
+ * The monotonic clock of this process, used for request deadlines and connection timeouts. Raft timers use a separate
+ * replica clock.
+ */
 public final class RealClock {
     private RealClock() {}
 
-    /** Now, in ms from a time that means nothing. */
+    /** Returns the current time in milliseconds since an arbitrary origin. */
     public static long nowMs() {
         return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
     }

@@ -12,28 +12,32 @@ import kvctl.protocol.Way;
 import kvctl.raft.RaftStatus;
 
 /**
- * Notes when the requests that somebody wants to have explained get on, by looking at their groups between the parts of a
- * turn. While there are none it looks at nothing. One thread uses it: the node's loop.
+ * Records the progress of requests for which the client asked for a trace. It inspects the Raft state of their groups
+ * between the phases of an event-loop iteration, and does no work while no request is being traced. Only the node's
+ * event loop thread uses this class.
  */
 final class RequestTracer {
-    /** The parts of a turn, at whose ends it looks. */
+    /** The phases of an event-loop iteration. The tracer inspects the Raft state at the end of each phase. */
     enum Part {
-        /** Messages of other nodes were taken. */
+        /** The messages from other nodes have been processed. */
         HEARD,
-        /** What may go before the disk has left for them. */
+        /** The messages that need not wait for the disk write have been sent. */
         SENT,
-        /** The turn's entries are durable. */
+        /** The log entries of this iteration are durable. */
         SAVED,
-        /** What is committed was applied, and has its answers. */
+        /** Committed entries have been applied, and their responses have been created. */
         APPLIED,
-        /** The answers are about to leave. */
+        /** The responses are about to be flushed to clients. */
         ANSWERED
     }
 
-    /** Ways that are remembered: the newest. */
+    /** The number of most recent traces that are retained. */
     private static final int MOST = 64;
 
-    /** So long a follower may take to get an entry that was answered long ago. */
+    /**
+     * The maximum duration of a trace. A trace continues after the response, while slow followers are still replicating
+     * the entry.
+     */
     private static final long LONGEST_NS = 60_000_000_000L;
 
     private final Core core;
@@ -44,7 +48,7 @@ final class RequestTracer {
         this.core = core;
     }
 
-    /** Passes the request on to the core, and watches it from now on unless it is a write that is refused at once. */
+    /** Passes the request to the core and starts tracing it, unless it is a write that is rejected immediately. */
     void take(PendingRequest pending, long realMs, long nowMs) {
         Request request = pending.request();
         boolean writes = request instanceof Request.Write;
@@ -72,7 +76,7 @@ final class RequestTracer {
         }
     }
 
-    /** The way of the newest request with this id. */
+    /** Returns the trace of the most recent request with this trace id, or {@link Way#UNKNOWN} if none is retained. */
     Way of(long wayId) {
         for (Iterator<Watched> newest = known.descendingIterator(); newest.hasNext(); ) {
             Watched each = newest.next();
@@ -83,19 +87,19 @@ final class RequestTracer {
         return Way.UNKNOWN;
     }
 
-    /** One request, and the door through which its answer passes. */
+    /** The trace of one request. It also wraps the request's response sink in order to detect the response. */
     private static final class Watched implements PendingRequest.ResponseSink {
         private final long wayId;
         private final int groupId;
         private final long sinceNs;
         private final List<Way.Step> steps = new ArrayList<>();
 
-        /** Of its entry; 0: it is a read. */
+        /** The log index of the request's entry, or 0 if the request is a read. */
         private long index;
 
         private long term;
 
-        /** Null once it is answered. */
+        /** The original response sink, or null once the response has been delivered. */
         private PendingRequest.ResponseSink door;
 
         private boolean hasLeft;
@@ -134,7 +138,7 @@ final class RequestTracer {
             }
         }
 
-        /** Notes what has changed; true once nothing more will. */
+        /** Records the steps that the request completed in this phase, and returns true once the trace is finished. */
         boolean isOver(Part part, RaftStatus status, long nowNs) {
             boolean answered = door == null && !hasLeft;
             boolean leads = status.role() == RaftStatus.Role.LEADER && status.currentTerm() == term;
@@ -191,7 +195,8 @@ final class RequestTracer {
                 }
                 note("read", 0, nowNs);
             } else if (status.lastApplied() >= index) {
-                noteFirst("committed", 0, savedNs); // By this node's own copy.
+                // If not recorded yet, the leader's own disk write completed the quorum.
+                noteFirst("committed", 0, savedNs);
                 note("applied", 0, nowNs);
             }
         }

@@ -1,5 +1,6 @@
 /**
- * The thread that owns replicas, state machines and the disk: {@link kvctl.node.loop.NodeLoop} runs one turn after the
- * other over what waits in the {@link kvctl.node.loop.Inbox}.
+ * The node's event loop, a single thread that owns the replicas, the state machines and the storage.
+ * {@link kvctl.node.loop.NodeLoop} processes the contents of the {@link kvctl.node.loop.Inbox} in batches, one batch
+ * per iteration.
  */
 package kvctl.node.loop;
