@@ -18,23 +18,24 @@ import kvctl.protocol.ShardStatus;
 import kvctl.protocol.Voice;
 
 /**
- * All that is known of a cluster at one moment.
+ * The observed state of a cluster at one point in time.
  *
- * @param nodes by id
- * @param past what has happened, as it was heard
- * @param traffic null unless it is a cluster of programs on this machine, and a page is open
+ * @param nodes the state of each node, by node id
+ * @param recentEvents the recent events of all nodes, in the order in which they were received
+ * @param traffic the message traffic; null unless the cluster runs external programs on this machine and a web UI is
+ *     open
  */
 public record ClusterSnapshot(
         String cluster, ShardMap map, Map<Integer, Seen> nodes, List<Happened> past, Traffic traffic) {
     private static final Seen UNSEEN = new Seen("up", null, List.of());
 
     /**
-     * One node.
+     * The last observed state of one node.
      *
-     * @param state {@code up}, {@code older} (its release), or why it does not answer
-     * @param sight the last that it said, however long ago; null: nothing yet
-     * @param shards as it told them while some were moving
-     * @param entries the last ones of its logs, if somebody looks at them
+     * @param state {@code up}, {@code older} if the node runs an older release, or the reason why it does not respond
+     * @param diagnostics the node's most recent diagnostics, however old; null if it has never responded
+     * @param shards the shard statuses that the node last reported during a migration
+     * @param entries the last entries of the node's logs, which are fetched only while a web UI is open
      */
     public record Seen(
             String state,
@@ -50,7 +51,7 @@ public record ClusterSnapshot(
             return state.equals("up") || state.equals("older");
         }
 
-        /** Null: it has none, or does not answer. */
+        /** Returns the node's replica of the group, or null if the node has none or does not respond. */
         public NodeSight.Replica replica(int groupId) {
             return sight == null || !answers() ? null : sight.replica(groupId);
         }
@@ -70,18 +71,18 @@ public record ClusterSnapshot(
                 .count();
     }
 
-    /** The node that leads the group; 0: none does. */
+    /** Returns the id of the node that leads the group, or 0 if the group has no leader. */
     public int leader(int groupId) {
         Integer leaderId = Voice.leader(replicas(groupId));
         return leaderId == null ? 0 : leaderId;
     }
 
-    /** What the group can still decide. */
+    /** Returns the health of the group's quorum, given the responding replicas and the active faults. */
     public QuorumHealth quorum(ShardMap.Group group) {
         return QuorumHealth.of(group, replicas(group.groupId()), Partitions.rules(inForce(), false));
     }
 
-    /** Of the nodes that answer, by id. */
+    /** Returns the group's replicas on all responding nodes, by node id. */
     public Map<Integer, NodeSight.Replica> replicas(int groupId) {
         Map<Integer, NodeSight.Replica> replicas = new LinkedHashMap<>();
         for (ShardMap.Node place : map.nodes()) {
@@ -97,12 +98,12 @@ public record ClusterSnapshot(
         return nodes.values().stream().flatMap(node -> node.faults().stream()).toList();
     }
 
-    /** The rules of all faults, each once. */
+    /** Returns the distinct rules of all active faults. */
     public Set<Fault> faults() {
         return new LinkedHashSet<>(Partitions.rules(inForce(), true));
     }
 
-    /** The nodes to which its link is cut, one way or both. */
+    /** Returns the ids of the peers whose link to the given node is cut in one or both directions. */
     public Set<Integer> cutFrom(int nodeId) {
         Set<Integer> peers = new HashSet<>();
         for (Fault fault : faults()) {
@@ -113,7 +114,7 @@ public record ClusterSnapshot(
         return peers;
     }
 
-    /** No other node that answers reaches it, because links are cut. */
+    /** Returns whether the node's links to all other responding nodes are cut. */
     public boolean isCutOff(int nodeId) {
         Set<Integer> cut = cutFrom(nodeId);
         return !cut.isEmpty()

@@ -10,26 +10,33 @@ import kvctl.client.Replicas;
 import kvctl.protocol.EntryText;
 import kvctl.protocol.NodeSight;
 
-/** The contents of log entries, whichever node told them. */
+/** An index of the text form of Raft log entries by group, index and term, merged from the reports of all nodes. */
 public final class EntryTexts {
     private record Place(int groupId, long index, long term) {}
 
     private final Map<Place, String> texts = new HashMap<>();
 
-    /** @param told a list for each node */
+    /**
+     * Indexes the log entries that the nodes reported.
+     *
+     * @param entriesPerNode one list of entries for each node
+     */
     public EntryTexts(Collection<List<EntryText>> told) {
         told.stream()
                 .flatMap(List::stream)
                 .forEach(each -> texts.put(new Place(each.groupId(), each.index(), each.term()), each.text()));
     }
 
-    /** The last entries of a node's logs; none if it does not answer at once, or is too old to tell. */
+    /**
+     * Fetches the last entries of a node's logs. The result is empty if the node does not respond promptly, or if its
+     * release does not support the request.
+     */
     public static CompletableFuture<List<EntryText>> ask(KvClient client, int nodeId, int count) {
         return Replicas.entryTexts(client, nodeId, count, NodePollResult.QUICK_MS)
                 .exceptionally(unknown -> List.of());
     }
 
-    /** Null if no node told of that entry. */
+    /** Returns the text of the replica's log entry at the index, or null if no node reported that entry. */
     public String of(NodeSight.Replica replica, long index) {
         return texts.get(new Place(replica.groupId(), index, replica.termAt(index)));
     }

@@ -6,9 +6,9 @@ import kvctl.cli.core.monitor.LiveCluster.Happened;
 import kvctl.protocol.NodeSight.Event;
 import kvctl.protocol.ShardMap;
 
-/** What a node's events say, in the words of somebody who speaks of that node. */
+/** Formats node events as phrases that follow the node's name, such as "votes for n2". */
 public final class EventText {
-    /** Of what happened in the same millisecond, what leads to the other comes first. */
+    /** The event kinds in causal order, which is used to sort events that have the same millisecond timestamp. */
     private static final List<String> KINDS = List.of(
             "fault",
             "healed",
@@ -30,22 +30,28 @@ public final class EventText {
 
     private EventText() {}
 
-    /** It is of a node and its links, and of no group. */
+    /**
+     * Returns whether the event reports the start or the removal of a fault. Such events concern a node and its links,
+     * not a group.
+     */
     public static boolean isOfFault(Event event) {
         return event.kind().equals("fault") || event.kind().equals("healed");
     }
 
-    /** A remark says what a program did wrong, in whole sentences that name the node themselves. */
+    /**
+     * Returns whether the event is a warning about an external program's mistake. Its text consists of full sentences
+     * that already name the node.
+     */
     public static boolean isRemark(Event event) {
         return event.kind().equals("remark");
     }
 
-    /** It is of no group. */
+    /** Returns whether the event concerns the node as a whole instead of one Raft group. */
     public static boolean isOfNode(Event event) {
         return isOfFault(event) || event.kind().equals("state");
     }
 
-    /** The fault's id, which goes to the first blank. */
+    /** Returns the id of the event's fault, which is the event text up to the first space. */
     static String faultId(Event event) {
         return event.text().split(" ", 2)[0];
     }
@@ -66,7 +72,7 @@ public final class EventText {
             case "steps-down" -> "steps down: " + why(event.text());
             case "remark" -> event.text();
             case "state" -> state(event.text());
-            default -> (event.kind() + " " + event.text()).strip(); // Of a later release.
+            default -> (event.kind() + " " + event.text()).strip(); // An event kind from a newer release.
         };
     }
 

@@ -6,15 +6,22 @@ import java.util.Map;
 import java.util.Set;
 import kvctl.cli.core.monitor.LiveCluster.Happened;
 
-/** Who has told of each fault's beginning and end: it is one, and all nodes tell. */
+/**
+ * Deduplicates fault events. Every node reports the start and the removal of a fault, but each should be shown only
+ * once.
+ */
 public final class FaultEventDeduplicator {
     private final Map<String, Set<Integer>> told = new HashMap<>();
 
-    /** @param each of a fault; to be asked of all in the order in which they are told */
+    /**
+     * Returns whether this is the first report of a fault's start or removal. Must be called for every fault event, in
+     * the order in which the events are shown.
+     */
     public boolean isFirst(Happened each) {
         String what = each.event().kind() + " " + EventText.faultId(each.event());
         Set<Integer> tellers = told.computeIfAbsent(what, fault -> new HashSet<>());
-        boolean again = !tellers.add(each.nodeId()); // The id was given anew.
+        // A second report from the same node means that the fault id was reused.
+        boolean again = !tellers.add(each.nodeId());
         if (again) {
             tellers.clear();
             tellers.add(each.nodeId());

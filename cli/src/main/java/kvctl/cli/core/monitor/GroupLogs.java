@@ -8,14 +8,19 @@ import kvctl.protocol.NodeSight.Stretch;
 import kvctl.protocol.Role;
 
 /**
- * The logs of one group beside each other: which entries count, and which will be overwritten. Two logs that have an entry
- * with the same index and term are equal up to there (paper §5.3), so all of it follows from the terms.
+ * Compares the logs of a Raft group's replicas to determine which entries are committed and which will be overwritten.
+ * Terms are enough for this because of the Log Matching Property: two logs that contain an entry with the same index
+ * and term are identical up to that entry (Raft paper §5.3).
  *
- * @param leader of two by their own word the one with the higher term; null: none leads
- * @param surest that knows of the most committed entries; null: nothing is known of any replica
+ * @param leader the replica with the highest term among those that claim to be leader; null if there is none
+ * @param mostCommitted the replica with the highest commit index; null if no replica has reported its state
  */
 public record GroupLogs(Replica leader, Replica surest) {
-    /** @param past what others said last, which do not answer now */
+    /**
+     * Compares the logs of a group's replicas.
+     *
+     * @param unresponsive the last known states of the replicas that no longer respond
+     */
     public static GroupLogs of(List<Replica> replicas, List<Replica> past) {
         Replica leader = replicas.stream()
                 .filter(replica -> replica.is(Role.LEADER))
@@ -27,29 +32,39 @@ public record GroupLogs(Replica leader, Replica surest) {
         return new GroupLogs(leader, surest);
     }
 
-    /** The last committed entry of the group, as far as a replica that answers knows. */
+    /** Returns the highest commit index that any replica of the group has reported. */
     public long committed() {
         return surest == null ? 0 : surest.commitIndex();
     }
 
-    /** The last entry of a log that is committed, whether its node knows that or not. */
+    /**
+     * Returns the index of the last committed entry in the replica's log, even if the replica does not know yet that it
+     * is committed.
+     */
     public long committed(Replica replica) {
         return Math.min(committed(), common(replica, surest));
     }
 
-    /** The first entry of a log that will be overwritten; 0: none will be, as far as is known. */
+    /**
+     * Returns the index of the first entry in the replica's log that will be overwritten, or 0 if no conflict is known.
+     */
     public long lostFrom(Replica replica) {
         long beside = conflict(replica, surest, committed());
         return beside == 0 && leader != null ? conflict(replica, leader, leader.lastIndex()) : beside;
     }
 
-    /** The first entry that another one stands in place of, if that is at most {@code last}; else 0. */
+    /**
+     * Returns the first index at which the two logs conflict, or 0 if they have no conflict up to index {@code last}.
+     */
     private static long conflict(Replica replica, Replica other, long last) {
         long common = common(replica, other);
         return common < Math.min(replica.lastIndex(), last) ? common + 1 : 0;
     }
 
-    /** The last index up to which two logs are equal. What is too far back to be told was committed long ago. */
+    /**
+     * Returns the last index up to which two logs are identical. Entries that are too old for their term to be reported
+     * are treated as matching, because they were committed long ago.
+     */
     private static long common(Replica one, Replica other) {
         long index = Math.min(one.lastIndex(), other.lastIndex());
         while (index > 0) {
@@ -63,7 +78,7 @@ public record GroupLogs(Replica leader, Replica surest) {
         return 0;
     }
 
-    /** Where the stretch begins that holds the index. */
+    /** Returns the first index of the run of same-term entries that contains the given index. */
     private static long start(List<Stretch> stretches, long index) {
         long start = 0;
         for (Stretch stretch : stretches) {

@@ -25,8 +25,10 @@ import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
 
 /**
- * What the nodes of a cluster say ten times a second, joined, for all pages that are open and for who {@link #watch watches}.
- * While nobody looks, no node is asked. One thread of its own does all but take the nodes' answers.
+ * Polls all nodes of a cluster ten times a second and merges their responses into snapshots for the open web UIs and
+ * for the {@linkplain #setListener listener}. No node is polled while there are no subscribers.
+ *
+ * <p>All work runs on one dedicated thread, except for the callbacks that receive the nodes' responses.
  */
 public final class LiveCluster implements AutoCloseable {
     private static final long EVERY_MS = 100;
@@ -35,7 +37,7 @@ public final class LiveCluster implements AutoCloseable {
     private static final int FIND_EVERY = 20;
     private static final int PAST_MOST = 600;
 
-    /** A node that answers does so within some milliseconds. */
+    /** The time after which a node counts as unresponsive. A healthy node responds within a few milliseconds. */
     private static final long SILENT_MS = 400;
 
     private final Supplier<Target> find;
@@ -52,10 +54,15 @@ public final class LiveCluster implements AutoCloseable {
     private volatile Consumer<ClusterSnapshot> watcher;
     private long ticks;
 
-    /** @param nodeId where */
+    /** An event together with the id of the node on which it occurred. */
     public record Happened(int nodeId, NodeSight.Event event) {}
 
-    /** @param find the cluster: asked again when no node answers, for it may come back at other addresses */
+    /**
+     * Creates a poller and starts its thread.
+     *
+     * @param targetResolver locates the cluster. It is called again when no node responds, because the cluster may
+     *     restart at different addresses.
+     */
     public LiveCluster(Supplier<Target> find) {
         this.find = find;
         this.target = find.get();
@@ -73,19 +80,19 @@ public final class LiveCluster implements AutoCloseable {
         return viewers;
     }
 
-    /** Null if the cluster is not one of this machine. */
+    /** Returns the cluster's local directory, or null if the cluster does not run on this machine. */
     public ClusterDir dir() {
         return target.dir();
     }
 
-    /** From now on gets each moment, on this cluster's own thread. */
+    /** Sets the listener that receives every subsequent snapshot. It is called on the polling thread. */
     public void watch(Consumer<ClusterSnapshot> newWatcher) {
         watcher = newWatcher;
     }
 
     private void tick() {
         if (viewers.isEmpty() && watcher == null) {
-            nodes.clear(); // What they said last will be old when somebody looks again.
+            nodes.clear(); // The cached responses would be stale by the time the next subscriber arrives.
             states.clear();
             past.clear();
             traffic = null;
@@ -93,7 +100,7 @@ public final class LiveCluster implements AutoCloseable {
         }
         try {
             look();
-        } catch (RuntimeException e) { // Told, or the pages would just stand still.
+        } catch (RuntimeException e) { // Report the failure, or the web UIs would freeze without explanation.
             viewers.broken(e.toString());
         }
     }
@@ -140,7 +147,7 @@ public final class LiveCluster implements AutoCloseable {
         try {
             now = find.get();
         } catch (UserException e) {
-            return; // It is gone; a later one may come.
+            return; // The cluster no longer exists, but a new one may be started later.
         }
         if (!now.equals(target)) {
             client.close();
@@ -182,22 +189,23 @@ public final class LiveCluster implements AutoCloseable {
         return traffic.next(known.nodes().stream().map(ShardMap.Node::name).toList(), System.currentTimeMillis());
     }
 
-    /** That a node is gone it can't tell itself. */
+    /** Records the node's state and emits an event if it changed, because a node cannot report its own failure. */
     private void noteState(ShardMap.Node place) {
         LiveNode node = nodes.get(place.nodeId());
         if (node.look() == null && node.silentMs() < SILENT_MS) {
-            return; // It was just asked for the first time.
+            return; // The first poll of this node is still in flight.
         }
         String state = state(place, node);
         String before = states.put(place.nodeId(), state);
         if (before != null && !before.equals(state)) {
-            long atMs = sinceMs(place, state).orElseGet(System::currentTimeMillis); // Before its effects.
+            // Use the time of the command that caused the change, so that the event sorts before its effects.
+            long atMs = sinceMs(place, state).orElseGet(System::currentTimeMillis);
             NodeSight.Event event = new NodeSight.Event(0, atMs, "state", 0, 0, 0, 0, state);
             news.add(new Happened(place.nodeId(), event));
         }
     }
 
-    /** When a command of this machine brought the node into that state; empty if none did. */
+    /** Returns the time at which a local command put the node into the given state, or empty if no command did. */
     private Optional<Long> sinceMs(ShardMap.Node place, String state) {
         return Optional.ofNullable(target.dir())
                 .flatMap(dir -> dir.run(place.name()))
@@ -205,7 +213,10 @@ public final class LiveCluster implements AutoCloseable {
                 .map(NodeRun::sinceMs);
     }
 
-    /** {@code up}, {@code older}, what a command of this machine did to it, {@code starting}, {@code silent} or {@code down}. */
+    /**
+     * Determines a node's state: {@code up}, {@code older}, the process state that a local command recorded (such as
+     * {@code killed}), {@code starting}, {@code silent} or {@code down}.
+     */
     private String state(ShardMap.Node place, LiveNode node) {
         NodePollResult look = node.look();
         if (look != null && look.sight() != null && node.silentMs() < SILENT_MS) {
@@ -218,14 +229,14 @@ public final class LiveCluster implements AutoCloseable {
                 return local.text();
             }
         } catch (UncheckedIOException e) {
-            return "down"; // Its record is just being written, or gone with the cluster.
+            return "down"; // The node's process record is being written, or was deleted together with the cluster.
         }
         boolean refuses = look != null && look.sight() == null && !look.isSilent();
         String before = states.get(place.nodeId());
         boolean wasGone = before != null
                 && !Set.of("up", "older", "silent", "paused", "down").contains(before);
         if (dir != null && wasGone) {
-            return "starting"; // It has a process again, which has not answered yet.
+            return "starting"; // The node has a new process that has not responded yet.
         }
         boolean isResumed = "paused".equals(before)
                 && System.currentTimeMillis() - sinceMs(place, "running").orElse(0L) < SILENT_MS;

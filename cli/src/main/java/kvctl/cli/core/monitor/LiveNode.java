@@ -12,16 +12,19 @@ import kvctl.protocol.Response;
 import kvctl.protocol.ShardStatus;
 
 /**
- * What one node said last. It is asked again and again, but never before it has answered. Answers come on the client's
- * thread, questions from another one.
+ * Polls one node and caches its latest responses. A new poll starts only after the previous one has completed. Polls
+ * are started on the polling thread, and responses arrive on the client's thread.
  */
 final class LiveNode {
     private static final long ASK_MS = 1_000;
 
-    /** As many as a page has room for. */
+    /** The number of log entries to fetch, which is as many as the web UI can display. */
     private static final int ENTRIES = 10;
 
-    /** An older node ends the connection when it is asked what it sees. */
+    /**
+     * How long to wait before requesting diagnostics again from a node of an older release. Such a node closes the
+     * connection when it receives the request.
+     */
     private static final long ASK_OLDER_AGAIN_MS = 10_000;
 
     private final KvClient client;
@@ -47,19 +50,20 @@ final class LiveNode {
     }
 
     /**
-     * Asks what it sees, and which faults are in force if that may have changed.
+     * Requests the node's diagnostics, and also its active faults if they may have changed.
      *
-     * @param thoroughly which faults are in force in any case
-     * @param moving and how its shards move
-     * @param withEntries and what its last entries hold
-     * @param news gets what has happened there
+     * @param refreshFaults whether to request the active faults even if no change was reported
+     * @param fetchShards whether to request the progress of the node's shard migrations
+     * @param fetchEntries whether to request the contents of the node's last log entries
+     * @param eventConsumer receives the node's new events
      */
     void ask(boolean thoroughly, boolean moving, boolean withEntries, Consumer<List<NodeSight.Event>> news) {
         if (!asked.compareAndSet(false, true)) {
             return;
         }
         boolean older = look != null && look.older() && nowMs() - olderSinceMs < ASK_OLDER_AGAIN_MS;
-        if (withEntries && !older) { // First, so that they are there when the sight is.
+        if (withEntries && !older) {
+            // Request the entries first, so that they are available when the diagnostics arrive.
             EntryTexts.ask(client, nodeId, ENTRIES).thenAccept(told -> entries = told.isEmpty() ? entries : told);
         }
         (older ? NodePollResult.askOlder(client, nodeId, ASK_MS) : NodePollResult.ask(client, nodeId, known, ASK_MS))
@@ -85,7 +89,7 @@ final class LiveNode {
         }
         look = answer;
         if (answer.sight() == null) {
-            faults = answer.isSilent() ? faults : List.of(); // They end with the process.
+            faults = answer.isSilent() ? faults : List.of(); // Faults do not survive the node's process.
             return;
         }
         sight = answer.sight();
@@ -98,12 +102,12 @@ final class LiveNode {
         }
     }
 
-    /** Null: nothing yet. */
+    /** Returns the result of the last poll, or null if no poll has completed yet. */
     NodePollResult look() {
         return look;
     }
 
-    /** Since it last said something. */
+    /** Returns the time in milliseconds since the node last responded. */
     long silentMs() {
         return nowMs() - answeredMs;
     }

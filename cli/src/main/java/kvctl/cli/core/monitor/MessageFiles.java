@@ -16,25 +16,29 @@ import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.MessageLog;
 
 /**
- * Reads a {@link MessageLog} from any place in either direction, while it is written. Its lines are in the order of their times, so a
- * time is found by halving, and no index is needed. A place is where a line begins: the number of its file, and the offset in it.
+ * Reads a {@link MessageLog} forwards or backwards from any position, even while the log is being written. The lines
+ * are sorted by time, so a timestamp is found by binary search and no index is needed. A position identifies the start
+ * of a line; it combines the file number with the offset in that file.
  */
 public record MessageFiles(Path folder) {
-    /** Behind all that is logged. */
+    /** A position after the last logged message. */
     public static final long END = Long.MAX_VALUE;
 
     private static final int OFFSET_BITS = 36;
 
-    /** Many times the longest line. */
+    /** The read buffer size, which is many times the length of the longest line. */
     private static final int CHUNK = 1 << 16;
 
     private static final int PROBE = 1 << 12;
 
-    /** Reads lines, but only those that are wanted: parsing all would make a search take several times as long. */
+    /**
+     * Parses only the log lines that match a filter. It caches rejected combinations of sender, receiver and type,
+     * because parsing every line would make a search several times slower.
+     */
     private static final class Sieve {
         private static final int KNOWN_MOST = 10_000;
 
-        /** Sender, receiver and type are the three fields behind this many. */
+        /** The number of tab-separated fields that precede the sender, receiver and type. */
         private static final int FIELDS_BEFORE = 3;
 
         private final Predicate<LoggedMessage> chosen;
@@ -44,7 +48,7 @@ public record MessageFiles(Path folder) {
             this.chosen = chosen;
         }
 
-        /** Null: the line is damaged, or not wanted. */
+        /** Parses a log line, or returns null if the line is corrupt or does not match the filter. */
         LoggedMessage message(byte[] bytes, int begin, int end) {
             int from = behindFields(bytes, begin, end, FIELDS_BEFORE);
             String way = new String(bytes, from, behindFields(bytes, from, end, 3) - from, StandardCharsets.ISO_8859_1);
@@ -68,16 +72,17 @@ public record MessageFiles(Path folder) {
         }
     }
 
-    /** The reading below, with no upper bound. */
+    /** Passes every message from the given position onwards to the visitor, until the visitor returns false. */
     public long forward(long from, Predicate<LoggedMessage> takes) {
         return forward(from, END, message -> true, takes);
     }
 
     /**
-     * Hands over the messages between two places, until one is refused.
+     * Passes the messages between two positions to the visitor, oldest first, until the visitor returns false.
      *
-     * @param chosen which ones, by sender, receiver and type alone: it is not asked again about those like one that it has refused
-     * @return the place where it has stopped
+     * @param filter selects the messages. It must depend only on sender, receiver and type, because its rejections are
+     *     cached.
+     * @return the position at which reading stopped
      */
     public long forward(long from, long to, Predicate<LoggedMessage> chosen, Predicate<LoggedMessage> takes) {
         Sieve sieve = new Sieve(chosen);
@@ -96,8 +101,9 @@ public record MessageFiles(Path folder) {
                         return place + begin;
                     }
                 }
+                // Skip a full chunk without a line break: a power failure can leave a long run of zeros.
                 place +=
-                        begin == 0 && bytes.length == CHUNK ? CHUNK : begin; // A power cut leaves zeros without an end.
+                        begin == 0 && bytes.length == CHUNK ? CHUNK : begin;
                 if (bytes.length < CHUNK) {
                     break;
                 }
@@ -106,16 +112,16 @@ public record MessageFiles(Path folder) {
         return place;
     }
 
-    /** The reading below, back to the first message. */
+    /** Passes every message before the given position to the visitor, newest first, until the visitor returns false. */
     public long backward(long before, Predicate<LoggedMessage> takes) {
         return backward(before, 0, message -> true, takes);
     }
 
     /**
-     * Hands over the messages between two places, the latest first, until one is refused.
+     * Passes the messages between two positions to the visitor, newest first, until the visitor returns false.
      *
-     * @param chosen as for {@link #forward(long, long, Predicate, Predicate)}
-     * @return the place behind the line where it has stopped; 0 if it came to the beginning
+     * @param filter selects the messages; see {@link #readForward(long, long, Predicate, Predicate)}
+     * @return the position after the line at which reading stopped, or 0 if it reached the start of the log
      */
     public long backward(long before, long to, Predicate<LoggedMessage> chosen, Predicate<LoggedMessage> takes) {
         Sieve sieve = new Sieve(chosen);
@@ -126,11 +132,12 @@ public record MessageFiles(Path folder) {
             for (long top = Math.min(before - base, file.toFile().length()); top > 0; ) {
                 long offset = Math.max(0, top - CHUNK);
                 byte[] bytes = read(file, offset, (int) (top - offset));
-                int end = lineBegin(bytes, bytes.length) - 1; // What is behind it is still being written.
+                // Ignore the text after the last line break, which is still being written.
+                int end = lineBegin(bytes, bytes.length) - 1;
                 while (end >= 0) {
                     int begin = lineBegin(bytes, end);
                     if (begin == 0 && offset > 0) {
-                        break; // It begins in the chunk before.
+                        break; // This line starts in the previous chunk.
                     }
                     LoggedMessage message = sieve.message(bytes, begin, end);
                     if (base + offset + begin < to || message != null && !takes.test(message)) {
@@ -144,12 +151,15 @@ public record MessageFiles(Path folder) {
         return 0;
     }
 
-    /** The position of the next message. */
+    /** Returns the position at which the next message will be logged. */
     public long end() {
         return backward(END, message -> false);
     }
 
-    /** The place of the first message that was logged at that time or later; {@link #end} if none was. */
+    /**
+     * Returns the position of the first message logged at or after the given time, or {@link #endPosition} if there is
+     * none.
+     */
     public long at(long atUs) {
         long near = 0;
         for (Path file : files()) {
@@ -172,14 +182,14 @@ public record MessageFiles(Path folder) {
         return forward(near, message -> message.loggedUs() < atUs);
     }
 
-    /** The oldest message that is kept; null if there is none. */
+    /** Returns the oldest retained message, or null if the log is empty. */
     public LoggedMessage first() {
         LoggedMessage[] found = {null};
         forward(0, message -> (found[0] = message) == null);
         return found[0];
     }
 
-    /** The latest message; null if there is none. */
+    /** Returns the newest message, or null if the log is empty. */
     public LoggedMessage last() {
         LoggedMessage[] found = {null};
         backward(END, message -> (found[0] = message) == null);
@@ -207,13 +217,13 @@ public record MessageFiles(Path folder) {
             }
             return bytes.array();
         } catch (NoSuchFileException e) {
-            return new byte[0]; // It has just made room for a new one.
+            return new byte[0]; // Log rotation has just deleted the file.
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    /** -1: the line has no end in these bytes. */
+    /** Returns the index of the next line feed, or -1 if the buffer contains no further one. */
     private static int lineEnd(byte[] bytes, int from) {
         for (int i = from; i < bytes.length; i++) {
             if (bytes[i] == '\n') {

@@ -6,18 +6,21 @@ import java.util.function.Predicate;
 import kvctl.node.external.LoggedMessage;
 
 /**
- * Which messages somebody wants to see.
+ * Selects logged messages by participant and type.
  *
- * @param nodes names of all nodes of the cluster
- * @param lanes of which one sends or receives the message; empty: any
- * @param types empty: any
+ * @param nodes the names of all nodes in the cluster
+ * @param lanes the {@linkplain #laneOf lanes} of which one must be the sender or receiver; empty matches all messages
+ * @param types the message types to select; empty matches all messages
  */
 public record MessageFilter(List<String> nodes, Set<String> lanes, Set<String> types)
         implements Predicate<LoggedMessage> {
     public static final String CLIENTS = "clients";
     public static final String SERVICES = "services";
 
-    /** The column of a sender or receiver: its own for a node, {@link #CLIENTS}, or {@link #SERVICES} for any other name. */
+    /**
+     * Returns the lane (the column in a sequence diagram) of a sender or receiver. Each node has its own lane, clients
+     * share {@link #CLIENTS}, and all other names share {@link #SERVICES}.
+     */
     public static String lane(List<String> nodes, String name) {
         return nodes.contains(name) ? name : LoggedMessage.isClient(name) ? CLIENTS : SERVICES;
     }

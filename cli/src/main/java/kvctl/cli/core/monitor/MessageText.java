@@ -5,9 +5,12 @@ import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.LoggedMessage.Fate;
 import kvctl.text.Bytes;
 
-/** What the terminal and the page say of a message; all of it is safe to print. */
+/** Formats logged messages for the terminal and the web UI. All results are escaped, so they are safe to print. */
 public final class MessageText {
-    /** A busy machine alone holds a message for some milliseconds. */
+    /**
+     * The smallest delivery delay that is reported. Load on the machine alone can delay a message by a few
+     * milliseconds.
+     */
     private static final long LATE_MS = 20;
 
     private MessageText() {}
@@ -18,14 +21,16 @@ public final class MessageText {
                 return Bytes.shown(Bytes.of(text), false);
             }
         }
-        return text; // Nearly always, and far quicker.
+        return text; // Fast path: nearly all text is printable ASCII.
     }
 
     public static boolean isLost(LoggedMessage message) {
         return message.fate() != Fate.ARRIVED && message.fate() != Fate.HELD;
     }
 
-    /** The fate of the message; empty if it arrived at once. */
+    /**
+     * Describes whether the message was delayed, held or lost. Returns an empty string if it was delivered promptly.
+     */
     public static String fate(LoggedMessage message) {
         long ms = (message.loggedUs() - message.sentUs()) / 1000;
         return switch (message.fate()) {
@@ -37,7 +42,10 @@ public final class MessageText {
         };
     }
 
-    /** The body without the type at its beginning, for where the type stands beside it and room is short. */
+    /**
+     * Returns the message body without its leading {@code type} field, to save space in views that show the type
+     * separately.
+     */
     public static String gist(LoggedMessage message) {
         String body = message.body();
         for (String colon : List.of(":", ": ")) {

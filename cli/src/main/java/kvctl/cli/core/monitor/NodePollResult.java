@@ -14,17 +14,22 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
 
 /**
- * What one node said when it was asked what it sees.
+ * The result of requesting one node's diagnostics.
  *
- * @param sight null if it did not answer
- * @param older the node's release does not know the question: the sight is made of its status and has no entries
- * @param problem why it did not answer; null if it did
+ * @param diagnostics the node's diagnostics, or null if it did not respond
+ * @param isOlderRelease whether the node's release does not support the request. The diagnostics are then derived from
+ *     its status and contain no log entries.
+ * @param failure the reason why the node did not respond, or null if it did
  */
 public record NodePollResult(NodeSight sight, boolean older, KvException problem) {
-    /** One that works answers at once. */
+    /** A short request timeout for polls, since a healthy node responds immediately. */
     public static final long QUICK_MS = 500;
 
-    /** Asks some nodes at the same time. @param question completes with an answer, whatever happens */
+    /**
+     * Sends a query to several nodes concurrently and returns the results in the order of the node ids.
+     *
+     * @param query returns a future that must never complete exceptionally
+     */
     public static <T> List<T> ofEach(
             Connection connection,
             List<Integer> nodeIds,
@@ -38,7 +43,12 @@ public record NodePollResult(NodeSight sight, boolean older, KvException problem
         });
     }
 
-    /** Asks all nodes at the same time. @param after for the id of each, see {@link KvClient#sightAsync} */
+    /**
+     * Requests the diagnostics of all nodes concurrently.
+     *
+     * @param lastEventNumber maps a node id to the number of the last event already received; see
+     *     {@link KvClient#sightAsync}
+     */
     public static Map<ShardMap.Node, NodePollResult> all(
             Connection connection, ShardMap map, IntToLongFunction after, long limitMs) {
         List<Integer> ids = map.nodes().stream().map(ShardMap.Node::nodeId).toList();
@@ -51,7 +61,12 @@ public record NodePollResult(NodeSight sight, boolean older, KvException problem
         return looks;
     }
 
-    /** Asks; always completes with an answer or a problem. @param after see {@link KvClient#sightAsync} */
+    /**
+     * Requests one node's diagnostics. The future always completes normally, with either the diagnostics or the
+     * failure.
+     *
+     * @param lastEventNumber the number of the last event already received; see {@link KvClient#sightAsync}
+     */
     public static CompletableFuture<NodePollResult> ask(KvClient client, int nodeId, long after, long limitMs) {
         return client.sightAsync(nodeId, after, limitMs)
                 .handle((sight, error) -> new NodePollResult(sight, false, problem(error)))
@@ -60,17 +75,21 @@ public record NodePollResult(NodeSight sight, boolean older, KvException problem
                         : askOlder(client, nodeId, limitMs));
     }
 
-    /** As above, of a node whose release does not know the question. */
+    /** Polls a node whose release does not support the diagnostics request, by requesting its status instead. */
     public static CompletableFuture<NodePollResult> askOlder(KvClient client, int nodeId, long limitMs) {
         return client.statusAsync(nodeId, limitMs).handle((status, error) -> of(status, problem(error)));
     }
 
-    /** What a node sees as far as its status tells. @param status null if it did not answer */
+    /**
+     * Derives a poll result from a node's status.
+     *
+     * @param status the node's status, or null if it did not respond
+     */
     public static NodePollResult of(NodeStatus status, KvException problem) {
         return new NodePollResult(status == null ? null : sight(status), status != null, problem);
     }
 
-    /** It may be there, but says nothing. */
+    /** Returns whether the poll timed out, in which case the node may be running but unresponsive. */
     public boolean isSilent() {
         return problem != null && problem.code() == KvException.Code.TIMED_OUT;
     }

@@ -17,7 +17,7 @@ import kvctl.protocol.ShardStatus;
 import kvctl.protocol.Shards;
 import kvctl.text.Bytes;
 
-/** What the page is told, as JSON in one line. Nodes and groups go by their ids. */
+/** Serializes cluster state as single-line JSON for the web UI. Nodes and groups are referenced by id. */
 public final class SnapshotJson {
     private static final int SAMPLES_MOST = 10_000;
 
@@ -27,7 +27,7 @@ public final class SnapshotJson {
         return new Json().text(text).toString();
     }
 
-    /** Which groups and nodes there are, and who owns which shard. */
+    /** Serializes the shard map: the groups, the nodes and the owner of each shard. */
     public static String map(String cluster, ShardMap map) {
         Json json = new Json().open('{');
         json.name("rev").number(map.revision()).name("number").number(map.number());
@@ -58,7 +58,7 @@ public final class SnapshotJson {
         return json.close(']').close('}').toString();
     }
 
-    /** A key that the group has, to try it with; null: it has none. */
+    /** Returns an example key that the group owns, for trying out the group, or null if none is found. */
     private static String sample(ShardMap map, int groupId) {
         for (int i = 1; i < SAMPLES_MOST && groupId != ShardMap.CONTROLLER; i++) {
             String key = "key" + i;
@@ -73,7 +73,12 @@ public final class SnapshotJson {
         return news(all, text -> true);
     }
 
-    /** @param mayRead which remarks are in it in full: they quote entries and output of a program */
+    /**
+     * Serializes node events as a JSON array.
+     *
+     * @param mayRead decides whether the text of a program warning is included, since such warnings quote log entries
+     *     and program output
+     */
     static String news(Collection<LiveCluster.Happened> all, Predicate<String> mayRead) {
         Json json = new Json().open('[');
         for (LiveCluster.Happened each : all) {
@@ -88,7 +93,11 @@ public final class SnapshotJson {
         return json.close(']').toString();
     }
 
-    /** @param mayRead which texts of entries are in it */
+    /**
+     * Serializes a cluster snapshot.
+     *
+     * @param mayRead decides which log entry texts and program warning texts are included
+     */
     public static String moment(ClusterSnapshot now, long atMs, Predicate<String> mayRead) {
         ShardMap map = now.map();
         Json json = new Json().open('{').name("at").number(atMs);
@@ -137,7 +146,7 @@ public final class SnapshotJson {
         json.close(']').close('}');
     }
 
-    /** How many nodes each group can still lose. */
+    /** Writes how many more node failures each group can tolerate. */
     private static void groups(Json json, ClusterSnapshot now) {
         json.open('[');
         for (ShardMap.Group group : now.map().groups()) {
@@ -147,7 +156,7 @@ public final class SnapshotJson {
         json.close(']');
     }
 
-    /** The texts by {@code GROUP/INDEX/TERM}. */
+    /** Writes the texts of the log entries as an object whose keys have the form {@code GROUP/INDEX/TERM}. */
     private static void entries(Json json, ClusterSnapshot now, Predicate<String> mayRead) {
         json.open('{');
         now.nodes().values().stream()
@@ -176,7 +185,12 @@ public final class SnapshotJson {
         return logs;
     }
 
-    /** @param logs of its group; null if the map does not have that any more */
+    /**
+     * Writes the state of one replica.
+     *
+     * @param logs the logs of the replica's group; null if the group is no longer in the shard map, in which case
+     *     nothing is written
+     */
     private static void replica(Json json, NodeSight.Replica replica, GroupLogs logs) {
         if (logs == null || logs.surest() == null) {
             return;
@@ -208,12 +222,12 @@ public final class SnapshotJson {
         return json.close(']');
     }
 
-    /** Each fault once, with the rules that all nodes together have of it, such as {@code cut 1>2}. */
+    /** Writes each active fault once, with the union of its rules on all nodes, such as {@code cut 1>2}. */
     private static void faults(Json json, ClusterSnapshot now) {
         Map<String, Set<String>> rules = new LinkedHashMap<>();
         Map<String, String> texts = new LinkedHashMap<>();
         for (FaultStatus fault : now.inForce()) {
-            if (!fault.id().equals(SlowMotion.ID)) { // It breaks nothing, and has a field of its own.
+            if (!fault.id().equals(SlowMotion.ID)) { // Slow motion breaks nothing and is reported in a separate field.
                 texts.put(fault.id(), fault.description());
                 Set<String> known = rules.computeIfAbsent(fault.id(), id -> new TreeSet<>());
                 fault.rules().forEach(rule -> known.add(rule.fault().text(String::valueOf)));
@@ -229,7 +243,7 @@ public final class SnapshotJson {
         json.close(']');
     }
 
-    /** Shards on their way, as the groups that take them see it. */
+    /** Writes the progress of shard migrations as reported by the target groups. */
     private static void moves(Json json, ClusterSnapshot now) {
         ShardMap map = now.map();
         Map<Integer, ShardStatus> moves = new LinkedHashMap<>();

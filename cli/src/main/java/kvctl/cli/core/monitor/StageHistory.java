@@ -16,13 +16,15 @@ import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.ProgramDiagnostic;
 import kvctl.text.UserException;
 
-/** What has happened in a cluster of programs, by its files alone: no node has to run. */
+/**
+ * The history of a cluster of external programs. It is read from the cluster's files, so no node needs to be running.
+ */
 public record StageHistory(ClusterDir dir) {
     /**
-     * Something that stands between the messages.
+     * An event that is shown between the messages of a timeline.
      *
      * @param text a sentence that is safe to print
-     * @param isWrong a program did something wrong; else a command did something to a node
+     * @param isWarning true for a warning about a program's mistake, false for a node state change caused by a command
      */
     public record Mark(long atUs, String text, boolean isWrong) {}
 
@@ -34,12 +36,13 @@ public record StageHistory(ClusterDir dir) {
         return dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList();
     }
 
-    /** The oldest first. */
+    /** Returns the program warnings and node state changes, oldest first. */
     public List<Mark> marks() {
         List<Mark> marks = new ArrayList<>();
         for (ProgramDiagnostic remark :
                 ProgramDiagnostic.read(ProgramHostDir.of(dir).root())) {
-            marks.add(new Mark(endOf(remark.atMs()), remark.text(), true)); // Behind the message that led to it.
+            // Round the time up, so that the warning sorts after the message that caused it.
+            marks.add(new Mark(endOf(remark.atMs()), remark.text(), true));
         }
         for (String node : nodes()) {
             for (NodeRun.Change change : dir.run(node).map(NodeRun::changes).orElse(List.of())) {
@@ -52,10 +55,10 @@ public record StageHistory(ClusterDir dir) {
     }
 
     /**
-     * The last microsecond of a time of day such as {@code 14:03:07.215}. It is on the day of the latest message, or on the day before
-     * if the log has that time only there.
+     * Parses a time of day such as {@code 14:03:07.215} and returns the last microsecond of that millisecond. The date
+     * is that of the newest message, or the previous day if the log covers the time only on that day.
      *
-     * @throws UserException if it is no time of day
+     * @throws UserException if the text is not a time of day
      */
     public long untilUs(String timeOfDay) {
         LocalTime time;

@@ -4,17 +4,25 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What the page shows of a cluster of programs beside what its nodes say. Plain values, since the simulated page is compiled from
- * {@link ClusterSnapshot}.
+ * A summary of the messages in a cluster of external programs, which the web UI shows in addition to the node states.
+ * It holds only plain values because it is part of {@link ClusterSnapshot}, which is compiled to JavaScript for the
+ * in-browser simulation.
  *
- * @param sent since the moment before; those that are alike once
- * @param perSecond messages of the last second, by type
- * @param wrongs what the programs have done wrong, the oldest first
+ * @param sent the distinct messages sent since the previous snapshot
+ * @param ratesByType the number of messages in the last second, by message type
+ * @param warnings the warnings about the programs' mistakes, oldest first
  */
 public record Traffic(List<Sent> sent, Map<String, Integer> perSecond, List<Wrong> wrongs) {
-    /** @param from a {@linkplain MessageFilter#lane lane}, as {@code to} is */
+    /**
+     * A message reduced to what the web UI draws. {@code from} and {@code to} are
+     * {@linkplain MessageFilter#laneOf lanes}.
+     */
     public record Sent(String from, String to, String type, boolean isLost) {}
 
-    /** @param kind of the remark, in lower case */
+    /**
+     * A warning about a mistake that an external program made.
+     *
+     * @param kind the kind of the warning, in lower case
+     */
     public record Wrong(long atMs, String time, String kind, String text) {}
 }

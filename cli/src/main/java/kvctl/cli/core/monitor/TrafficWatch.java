@@ -11,7 +11,10 @@ import kvctl.cluster.local.ProgramHostDir;
 import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.ProgramDiagnostic;
 
-/** Follows the message log of a cluster of programs, and makes as little of it as a page can draw. */
+/**
+ * Tails the message log of a cluster of external programs and reduces it to a summary that is small enough for the web
+ * UI to draw.
+ */
 final class TrafficWatch {
     private static final int SENT_MOST = 80;
     private static final int TYPES_MOST = 40;
@@ -30,13 +33,14 @@ final class TrafficWatch {
         this.place = messages.end();
     }
 
-    /** What has been logged since the last call. */
+    /** Summarizes the messages logged since the previous call. */
     Traffic next(List<String> nodes, long nowMs) {
         Set<Traffic.Sent> sent = new LinkedHashSet<>();
         Map<String, Integer> byType = new TreeMap<>();
-        place = Math.min(place, messages.end()); // A cluster that is made anew begins its log again.
+        place = Math.min(place, messages.end()); // The log starts over when the cluster is recreated.
         place = messages.forward(place, message -> {
-            if (message.fate() != LoggedMessage.Fate.HELD) { // It is logged again when it arrives.
+            if (message.fate() != LoggedMessage.Fate.HELD) {
+                // Skip held messages, which are logged again when they are delivered.
                 String type = MessageText.shown(message.type());
                 count(byType, type, 1);
                 if (sent.size() < SENT_MOST) {
@@ -57,7 +61,10 @@ final class TrafficWatch {
                 stage.remarks(0).stream().map(TrafficWatch::wrong).toList());
     }
 
-    /** A program may invent a type for each message. */
+    /**
+     * Adds to the count of a message type. The number of distinct types is capped, because a program could use a new
+     * type for every message.
+     */
     private static void count(Map<String, Integer> byType, String type, int count) {
         byType.merge(byType.size() < TYPES_MOST || byType.containsKey(type) ? type : "others", count, Integer::sum);
     }

@@ -12,16 +12,16 @@ import java.util.function.Predicate;
 import kvctl.cli.core.monitor.LiveCluster.Happened;
 import kvctl.protocol.ShardMap;
 
-/** The pages that are open, and the server-sent events that wait for each. */
+/** Broadcasts server-sent events to the open web UIs, with a bounded queue for each. */
 public final class Viewers {
     private final List<Viewer> viewers = new CopyOnWriteArrayList<>();
 
-    /** The last event of each kind that a page needs whenever it is opened. */
+    /** The latest event of each kind that must be replayed to every newly opened web UI. */
     private final Map<String, String> standing = new HashMap<>();
 
     private ShardMap shownMap;
 
-    /** One page. */
+    /** The subscription of one open web UI. */
     public static final class Viewer {
         private static final int WAITING_MOST = 100;
 
@@ -34,17 +34,23 @@ public final class Viewers {
             this.mayRead = mayRead;
         }
 
-        /** The next message; null: none came in that time. */
+        /** Waits for the next event and returns it, or null if none arrives within the timeout. */
         public String next(long waitMs) throws InterruptedException {
             return waiting.poll(waitMs, TimeUnit.MILLISECONDS);
         }
 
-        /** The page reads too slowly, and has to begin anew. */
+        /**
+         * Returns whether the event queue overflowed because the browser reads too slowly. The browser must then
+         * reconnect.
+         */
         public boolean isLost() {
             return isLost;
         }
 
-        /** A page whose network is gone is noticed only minutes later; until then it holds no memory. */
+        /**
+         * Queues an event. On overflow the queue is cleared to free its memory, because it can take minutes to detect
+         * that a browser has lost its network connection.
+         */
         private void send(String message) {
             isLost = isLost || !waiting.offer(message);
             if (isLost) {
@@ -53,12 +59,16 @@ public final class Viewers {
         }
     }
 
-    /** Made once for all pages, which may be hundreds. */
+    /** Formats a server-sent event. Callers share the result among viewers, of which there may be hundreds. */
     private static String message(String kind, String data) {
         return "event: " + kind + "\ndata: " + data + "\n\n";
     }
 
-    /** @param mayRead which texts of entries the page is shown */
+    /**
+     * Subscribes a web UI and sends it the retained events.
+     *
+     * @param mayRead decides which log entry texts the web UI may see
+     */
     public synchronized Viewer open(Predicate<String> mayRead) {
         Viewer viewer = new Viewer(mayRead);
         standing.values().forEach(viewer::send);
@@ -74,18 +84,27 @@ public final class Viewers {
         return viewers.isEmpty();
     }
 
-    /** Tells all pages, also those that are opened later. @param data JSON in one line */
+    /**
+     * Sends an event to all web UIs and retains it for those that are opened later.
+     *
+     * @param data single-line JSON
+     */
     public synchronized void tell(String kind, String data) {
         standing.put(kind, message(kind, data));
         viewers.forEach(viewer -> viewer.send(standing.get(kind)));
     }
 
-    /** Tells the pages why the picture stands still. */
+    /** Reports to all web UIs the error that keeps the visualization from updating. */
     void broken(String why) {
         viewers.forEach(viewer -> viewer.send(message("broken", SnapshotJson.line(why))));
     }
 
-    /** @param fresh the part of the moment's past that was not shown before */
+    /**
+     * Sends a snapshot to all web UIs, preceded by the shard map if it changed and by the events that they have not
+     * seen.
+     *
+     * @param newEvents the events in the snapshot that have not been published before
+     */
     public synchronized void show(ClusterSnapshot now, Collection<Happened> fresh) {
         if (shownMap == null || now.map().revision() != shownMap.revision()) {
             shownMap = now.map();
@@ -107,7 +126,7 @@ public final class Viewers {
         }
     }
 
-    /** The next map is of another cluster, whatever its revision. */
+    /** Forces the next shard map to be sent regardless of its revision, because it belongs to a different cluster. */
     synchronized void forgetMap() {
         shownMap = null;
     }

@@ -1,8 +1,8 @@
 /**
- * What a cluster does at this moment, for people to see: of the page, {@code top}, {@code log} and {@code timeline}.
+ * Monitors a running cluster for the web UI and for the {@code top}, {@code log} and {@code timeline} commands.
  *
- * <p>{@link kvctl.cli.core.monitor.LiveCluster} asks all nodes ten times a second, each at its own port, so that one which is cut off from
- * the others still tells what it believes. It asks only while somebody looks. {@link kvctl.cli.core.monitor.GroupLogs} says which entries of
- * a group's logs are committed.
+ * <p>{@link kvctl.cli.core.monitor.ClusterPoller} polls all nodes ten times a second, but only while it has a
+ * subscriber. It connects to each node directly, so a node that is partitioned from the others still reports its own
+ * state. {@link kvctl.cli.core.monitor.GroupLogs} determines which entries in the logs of a Raft group are committed.
  */
 package kvctl.cli.core.monitor;

@@ -7,7 +7,7 @@ import kvctl.protocol.Ack;
 import kvctl.text.UserException;
 import picocli.CommandLine.Option;
 
-/** The option that says when a write is acknowledged; without it the settings of the shell hold. */
+/** The {@code --ack} option, which selects when a write is acknowledged. It defaults to the shell's settings. */
 public final class AckOption {
     @Option(
             names = "--ack",
@@ -21,20 +21,23 @@ public final class AckOption {
         return quorum(who, what);
     }
 
-    /** Null: as the cluster's topology says. */
+    /**
+     * Returns the acknowledgement mode from the option or the shell's settings, or null for the default of the
+     * cluster's topology.
+     */
     public Ack of(Shell shell) {
         return who == null ? shell.settings().ack() : Consistency.ack(who);
     }
 
-    /** The same again, as words of a command line with a blank before them. */
+    /** Returns the option as command-line text with a leading space, or an empty string if it was not given. */
     public String words() {
         return who == null ? "" : " --ack " + Words.quoted(who);
     }
 
     /**
-     * For a write that has to know what it finds.
+     * Returns {@link Ack#QUORUM} for a write whose result depends on the current value, such as a compare-and-set.
      *
-     * @throws UserException (usage) if it is to be acknowledged by the leader alone
+     * @throws UserException with the usage exit code, if the user requested acknowledgement by the leader alone
      */
     public static Ack quorum(String who, String what) {
         if (who != null && Consistency.ack(who) == Ack.LEADER) {

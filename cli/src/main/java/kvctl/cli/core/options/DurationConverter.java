@@ -5,7 +5,7 @@ import kvctl.text.UserException;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Durations in the words of a command, as milliseconds. */
+/** Converts a duration argument such as {@code 500ms} or {@code 2s} to milliseconds. */
 public final class DurationConverter implements ITypeConverter<Long> {
     @Override
     public Long convert(String text) {

@@ -1,5 +1,6 @@
 /**
- * Options that several commands have, and what their words mean: {@code NodeSelector} finds the nodes behind {@code leader-of:city},
- * {@code NodeResolver} those that a command asks.
+ * Command-line options that several commands share, and the parsers for their values. {@code NodeSelector} resolves
+ * expressions such as {@code leader-of:city} to node names, and {@code NodeResolver} queries the nodes of the connected
+ * cluster.
  */
 package kvctl.cli.core.options;
