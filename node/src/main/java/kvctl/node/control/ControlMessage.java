@@ -4,57 +4,73 @@ import kvctl.node.controller.DesiredMembership;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.protocol.ShardMap;
 
-/** What nodes tell each other beside Raft. Each may be lost, late or twice: whoever needs the answer asks again. */
+/**
+ * A message between nodes that is not part of Raft. It may be lost, delayed or duplicated, so a sender that needs a
+ * response retries. The names of these records and of their components appear in simulator traces.
+ */
 public sealed interface ControlMessage {
-    /** Asks a node of the controller for its map if that is newer than {@code revision}. */
+    /**
+     * Requests a node's shard map if it is newer than {@code revision}. Usually sent to a node of the controller group.
+     */
     record MapWanted(long revision) implements ControlMessage {}
 
-    /** @param roster which replicas the map's groups are to have */
+    /**
+     * Delivers a shard map, either as a broadcast after a change or in response to a {@link MapWanted} request.
+     *
+     * @param roster the desired membership of the map's groups
+     */
     record MapNews(ShardMap map, DesiredMembership roster) implements ControlMessage {}
 
     /**
-     * The leader of {@code toGroupId} asks a node of {@code fromGroupId} for the next piece of a shard.
+     * Requests the next chunk of a migrating shard. The leader of the target group {@code toGroupId} sends it to a node
+     * of the source group {@code fromGroupId}.
      *
-     * @param askerId node that leads the receiving group; who has nothing hands the pull on to its own leader
+     * @param askerId the node that leads the target group; a recipient that cannot serve the request forwards it to its
+     *     own leader
      */
     record Pull(int shardId, long number, int fromGroupId, int toGroupId, int askerId, byte[] cursor)
             implements ControlMessage {}
 
     /**
-     * Answer to a pull.
+     * Delivers a chunk of a migrating shard in response to a {@link Pull}.
      *
-     * @param leaderId of the source group as far as known, to be asked next; 0 if unknown
-     * @param frozen the shard is served by nobody until it has arrived
-     * @param chunk null: there is nothing to be had here yet
+     * @param leaderId the leader of the source group, to which the next request should go, or 0 if it is unknown
+     * @param frozen true if no group serves the shard until the migration completes
+     * @param chunk the data, or null if this node has none to send yet
      */
     record Piece(int shardId, long number, int toGroupId, int leaderId, boolean frozen, ShardChunk chunk)
             implements ControlMessage {}
 
     /**
-     * The leader of the receiving group tells the controller: the shard is served here, by a committed entry.
+     * Reports to the controller that a shard migration is complete: the target group has committed the entry that makes
+     * it serve the shard.
      *
-     * @param tellerId node that leads the receiving group; who does not lead the controller hands it on to the leader
+     * @param tellerId the node that leads the target group; a recipient that does not lead the controller forwards the
+     *     message to the leader
      */
     record Arrived(int shardId, long number, int tellerId) implements ControlMessage {}
 
     /**
-     * The leader of a group tells the controller: its members are as entry {@code since} wanted them.
+     * Reports to the controller that a group has completed the membership change that the controller's log entry
+     * {@code since} requested.
      *
-     * @param tellerId node that leads the group; who does not lead the controller hands it on to the leader
+     * @param tellerId the node that leads the group; a recipient that does not lead the controller forwards the message
+     *     to the leader
      */
     record Placed(int groupId, long since, int tellerId) implements ControlMessage {}
 
     /**
-     * A node was refused since its disk is not the one that it had, and holds nothing; it wants to begin anew. Told to the
-     * controller by who refused it.
+     * Reports to the controller that a node has lost its disk and needs to be readmitted. The sender has rejected that
+     * node's handshake because the node came back with a different, empty disk.
      *
-     * @param tellerId node that refused it; who does not lead the controller hands it on to the leader
+     * @param tellerId the node that rejected the handshake; a recipient that does not lead the controller forwards the
+     *     message to the leader
      */
     record Lost(int nodeId, long incarnation, int tellerId) implements ControlMessage {}
 
-    /** How much the sender's disk can take; again and again while that is little. */
+    /** Reports the sender's free disk space level. It is repeated periodically while space is low. */
     record RoomLeft(DiskWatermarks.Level level) implements ControlMessage {}
 
-    /** Shows whoever injects faults that the link works in this direction; nobody acts on it. */
+    /** A probe that shows the fault injector that the link works in this direction. It has no other effect. */
     record Probe(long number) implements ControlMessage {}
 }

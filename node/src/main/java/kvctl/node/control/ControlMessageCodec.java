@@ -8,7 +8,10 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.ShardMapCodec;
 
-/** Notes in bytes: a kind, then the record's fields in their order. */
+/**
+ * Encodes and decodes control messages. The wire format is a type byte followed by the record's fields in declaration
+ * order.
+ */
 public final class ControlMessageCodec {
     private static final int MAP_WANTED = 1;
     private static final int MAP_NEWS = 2;
@@ -74,7 +77,10 @@ public final class ControlMessageCodec {
         }
     }
 
-    /** Nodes that know of no rosters understand the map as long as nothing has changed. */
+    /**
+     * Writes a shard map update. While the desired membership is still the initial one, it uses the old message type,
+     * which releases without membership changes can decode.
+     */
     private static void writeNews(BytesWriter out, ControlMessage.MapNews news) {
         BytesWriter roster = new BytesWriter();
         news.roster().write(roster);
@@ -85,7 +91,11 @@ public final class ControlMessageCodec {
         }
     }
 
-    /** @throws ProtocolException if the bytes are no note */
+    /**
+     * Decodes one control message.
+     *
+     * @throws ProtocolException if the bytes are not a valid control message
+     */
     public static ControlMessage read(BytesReader in) throws ProtocolException {
         int kind = in.u8();
         return switch (kind) {

@@ -1,25 +1,32 @@
 package kvctl.node.control;
 
-/** Where notes to other nodes go. Never blocks; what can't be sent is dropped, whoever needs the answer asks again. */
+/**
+ * Sends control messages to other nodes. It never blocks: a message that cannot be sent is dropped, and a caller that
+ * needs a response retries.
+ */
 public interface ControlSender {
     void send(int toNodeId, ControlMessage note);
 
     /**
-     * Name of a node that speaks none of this version of the protocol, so that it can't read its entries; null: none is known.
+     * Returns the name of a node that does not support this protocol version and so cannot decode its log entries, or
+     * null if no such node is known.
      *
-     * @param isThere only one that is connected; else also one that was older when it was last here, since it would stop at the
-     *     entry when it is back
+     * @param connectedOnly if false, a disconnected node that ran an older version when it was last seen also counts,
+     *     because it would stop at such an entry when it returns
      */
     default String older(int version, boolean isThere) {
         return null;
     }
 
-    /** Returns whether every other node is known to support this protocol version. A node that has not connected yet is not. */
+    /**
+     * Returns whether every other node is known to support this protocol version. The result is false while some node
+     * has not connected yet.
+     */
     default boolean allNodesSupport(int version) {
         return true;
     }
 
-    /** True if that node is there with another disk than this one. */
+    /** Returns whether the given node is connected with a disk incarnation other than {@code incarnation}. */
     default boolean reachesOther(int nodeId, long incarnation) {
         return false;
     }

@@ -9,46 +9,61 @@ import kvctl.raft.Entry;
 import kvctl.raft.Message;
 
 /**
- * Which nodes have so little disk left, or memory where that takes its place, that they must not take more (HAZARDS D12). A
- * disk that is full to the last byte stops its node, so the last bytes are kept for what a node can't do without: votes,
- * terms, and giving space back. Nodes tell each other, because a group takes writes only if a majority of it can keep them.
- * One thread uses it: the node's loop.
- *
- * <p>Memory is not that narrow: a delete gives it back at once, and there is enough for a second copy of everything. So
- * {@link Level#NONE} does not exist there, and snapshots are always taken, or who restarts could never have it all again.
+ * Tracks the free disk space of all nodes against two watermarks, and restricts writes when space is low (HAZARDS D12).
+ * A completely full disk stops its node, so the last bytes are reserved for essential writes: votes, terms and
+ * operations that free space. Nodes report their level to each other, because a group accepts writes only if a majority
+ * can store them. Only the node's event loop thread uses this class.
  *
  * <ul>
- *   <li>{@link Level#LITTLE}, with less than {@link #littleBytes} left: no puts, appends and shards that arrive; deletes are
- *       taken. A leader hands over to a follower that has more.
- *   <li>{@link Level#NONE}, with less than an eighth of that: nothing at all, and of what other leaders send only a
- *       little, so that a new leader can be sure of its term and serve reads. Snapshots are taken at {@link Level#ENOUGH} only.
+ * <li>{@link Level#LITTLE} applies below {@link #lowWatermarkBytes}. The node rejects puts, appends and incoming
+ *     shards, but accepts deletes. A leader transfers leadership to a follower with more space.
+ * <li>{@link Level#NONE} applies below an eighth of that. The node rejects all writes and accepts only a small amount
+ *     of data from other leaders, so that a new leader can commit an entry of its term and serve reads.
  * </ul>
+ *
+ * <p>Snapshots are accepted only at {@link Level#ENOUGH}.
+ *
+ * <p>With in-memory storage, free memory is tracked instead, and the rules are looser: a delete frees memory
+ * immediately, and there is space for a second copy of all data. {@link Level#NONE} is never reached, and snapshots are
+ * always accepted, because a restarted node could otherwise never recover its data.
  */
 public final class DiskWatermarks {
-    /** With less than this left, a disk takes only what makes room. */
+    /** The low watermark for disks. Below this many free bytes, a node accepts only writes that free space. */
     public static final long LITTLE_DISK_BYTES = 64 << 20;
 
-    /** This part of {@link #littleBytes} is enough for some turns of all nodes of a machine. */
+    /**
+     * The low watermark is divided by this to get the threshold for {@link Level#NONE}. That reserve is enough for a
+     * few event-loop iterations of all nodes on one machine.
+     */
     private static final int LAST_PART = 8;
 
-    /** Of what others send, this part of {@link #littleBytes} is taken at {@link Level#NONE}, counted as it is stored. */
+    /**
+     * The low watermark is divided by this to get the number of bytes, including storage overhead, that a node still
+     * accepts from other leaders at {@link Level#NONE}.
+     */
     static final int LAST_TAKEN_PART = 32;
 
     private static final long ENTRIES_BYTES = 4 << 10;
 
-    /** There must be more room for so long, so that a node does not change its mind all the time. */
+    /**
+     * The time for which free space must stay above a watermark before the level improves. This hysteresis prevents
+     * flapping.
+     */
     static final long BETTER_MS = 500;
 
-    /** A snapshot waits so long for room; it may come back soon, and what was received should not be for nothing. */
+    /**
+     * The time for which a partly received snapshot is retained while disk space is low. Space may be freed soon, and
+     * the received chunks would then not be wasted.
+     */
     static final long GIVE_UP_MS = 10_000;
 
-    /** Between entries for a node that has no room. */
+    /** The minimum interval between attempts to send log entries to a node that has no free space. */
     private static final long TRY_MS = 200;
 
     static final long TELL_MS = 1000;
     static final long HEARD_MS = 5 * TELL_MS;
 
-    /** How much a node can take. */
+    /** The free-space level of a node, from best to worst. */
     public enum Level {
         ENOUGH,
         LITTLE,
@@ -72,12 +87,16 @@ public final class DiskWatermarks {
     private long takenBytes;
     private final Map<Integer, Long> triedAtMs = new TreeMap<>();
 
-    /** Of a node with a disk. */
+    /** Creates a tracker for a node that stores its data on disk, with the default low watermark. */
     public DiskWatermarks(int nodeId, ControlSender notes) {
         this(nodeId, LITTLE_DISK_BYTES, false, notes);
     }
 
-    /** @param littleBytes with less than this left, a node takes nothing that makes it bigger */
+    /**
+     * Creates a tracker with a custom low watermark.
+     *
+     * @param lowWatermarkBytes the number of free bytes below which the node rejects writes that grow its data
+     */
     public DiskWatermarks(int nodeId, long littleBytes, boolean inMemory, ControlSender notes) {
         this.nodeId = nodeId;
         this.littleBytes = littleBytes;
@@ -85,7 +104,10 @@ public final class DiskWatermarks {
         this.notes = notes;
     }
 
-    /** Looks at the own disk, in every turn; tells the others when that changed, and again while there is little. */
+    /**
+     * Updates the local level from the current free space. Called in every event-loop iteration. Reports the level to
+     * the other nodes when it changes, and periodically while space is low.
+     */
     public void look(long free, ShardMap map, long now) {
         nowMs = now;
         freeBytes = free;
@@ -120,7 +142,10 @@ public final class DiskWatermarks {
         return inMemory || free >= littleBytes / LAST_PART ? Level.LITTLE : Level.NONE;
     }
 
-    /** What another node says; silence means that it has enough. */
+    /**
+     * Records the free-space level that another node reported. A node without a recent report is assumed to have enough
+     * space.
+     */
     public void hear(int from, ControlMessage.RoomLeft left) {
         others.put(from, new Heard(left.level(), nowMs + HEARD_MS));
     }
@@ -133,21 +158,22 @@ public final class DiskWatermarks {
         return heard == null || heard.untilMs() < nowMs ? Level.ENOUGH : heard.level();
     }
 
-    /** Bytes that are left on the own disk. */
+    /** Returns the number of free bytes on the local disk. */
     public long freeBytes() {
         return freeBytes;
     }
 
-    /** With less than this left, a node takes nothing that makes it bigger. */
+    /** Returns the number of free bytes below which the node rejects writes that grow its data. */
     public long littleBytes() {
         return littleBytes;
     }
 
     /**
-     * Null if a group that this node leads may take what makes it bigger; otherwise the name of a node that is in the way.
+     * Returns the name of a node whose lack of space blocks a write to a group that this node leads, or null if the
+     * write may proceed.
      *
-     * @param small it adds little, or takes away in the end
-     * @param alive whether another member is there; asked only when some have no room
+     * @param isSmall true if the write adds little data or eventually frees space
+     * @param isAlive tests whether a member is responsive; it is called only if some member is low on space
      */
     public String fullNode(ShardMap map, int groupId, boolean small, IntPredicate alive) {
         Level most = small ? Level.LITTLE : Level.ENOUGH;
@@ -167,8 +193,9 @@ public final class DiskWatermarks {
     }
 
     /**
-     * False: what the message brings might not fit on the own disk, so it is to be treated as lost. At {@link Level#NONE}
-     * a little is taken all the same, so that a new leader's first entry, and the few before it, can be committed.
+     * Returns whether the local disk has space for an incoming Raft message. If not, the caller must treat the message
+     * as lost. A limited amount is accepted even at {@link Level#NONE}, so that a new leader can commit its first entry
+     * and the few entries before it.
      */
     public boolean takes(Message message) {
         if (message instanceof Message.AppendEntries append && own == Level.NONE && !isTiny(append)) {
@@ -179,12 +206,18 @@ public final class DiskWatermarks {
         return own == Level.ENOUGH || inMemory || !(message instanceof Message.InstallSnapshot);
     }
 
-    /** True: none has been taken for so long that what is here of one should make room. */
+    /**
+     * Returns whether disk space has been low for so long that partly received snapshots should be deleted to free
+     * space.
+     */
     public boolean givesUpSnapshots() {
         return own != Level.ENOUGH && !inMemory && nowMs - enoughMs >= GIVE_UP_MS;
     }
 
-    /** False: the other node is known to have no room for it. Entries are tried now and then, since it takes a few. */
+    /**
+     * Returns whether to send a Raft message, given the recipient's reported free space. Log entries are still sent
+     * occasionally to a full node, because it accepts a limited amount.
+     */
     public boolean sends(int to, Message message) {
         Level level = of(to);
         if (level == Level.NONE && message instanceof Message.AppendEntries append && !isTiny(append)) {
@@ -197,7 +230,10 @@ public final class DiskWatermarks {
         return level == Level.ENOUGH || inMemory || !(message instanceof Message.InstallSnapshot);
     }
 
-    /** Heartbeats, and the first entry of a new leader. */
+    /**
+     * Returns whether the message is a heartbeat or contains only no-op entries, such as the first entry of a new
+     * leader.
+     */
     private static boolean isTiny(Message.AppendEntries append) {
         return append.entries().stream().allMatch(entry -> entry.kind() == Entry.Kind.NOOP);
     }

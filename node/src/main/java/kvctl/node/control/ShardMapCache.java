@@ -12,21 +12,32 @@ import kvctl.protocol.ShardMapCodec;
 import kvctl.storage.NodeMetadata;
 
 /**
- * The newest shard map that this node knows, and the roster beside it; kept durably before anybody acts on them, so that a
- * node that was restarted never takes up again a group that it has retired. The nodes of the controller have them from
- * their own replica, the others are told when they change. All ask now and then, in case that was lost or their replica is
- * cut off from its leader. Where a node is says the topology, if it names that node. One thread uses it: the node's loop.
+ * Caches the latest shard map and desired membership that this node knows. Both are persisted before the node acts on
+ * them, so a restarted node never revives a group that it has already removed.
+ *
+ * <p>Controller nodes get updates from their own replica, and the controller's leader pushes them to all other nodes.
+ * Every node also polls periodically, in case an update was lost or its replica is partitioned from the leader. If the
+ * topology lists a node, the address in the topology takes precedence. Only the node's event loop thread uses this
+ * class.
  */
 public final class ShardMapCache {
-    /** Between questions, in ms; while shards move, more often. */
+    /**
+     * The interval between polls for a newer shard map. The shorter interval below applies while shards are migrating.
+     */
     static final long POLL_MS = 2000;
 
     static final long POLL_MOVING_MS = 250;
 
-    /** Name of what is kept. A node on which a replica has a number has it (HAZARDS M6). */
+    /**
+     * The node metadata key of the stored shard map. Every node that has a replica with a nonzero replica id has stored
+     * a map (HAZARDS M6).
+     */
     public static final String FACT = "map";
 
-    /** Every so many questions go to any node: all of the controller's may be gone that this one knows. */
+    /**
+     * One in this many polls goes to an arbitrary node, because all controller nodes that this node knows may have been
+     * removed.
+     */
     private static final int ANYBODY = 8;
 
     private final int nodeId;
@@ -38,7 +49,11 @@ public final class ShardMapCache {
     private long askAtMs;
     private int asked;
 
-    /** @param first map of the topology, used as long as no newer one was kept */
+    /**
+     * Creates the cache and loads the stored shard map, if there is one.
+     *
+     * @param initialMap the topology's shard map, which is used until a newer one has been stored
+     */
     public ShardMapCache(int nodeId, ShardMap first, NodeMetadata facts, ControlSender notes, long nowMs) {
         this.nodeId = nodeId;
         this.facts = facts;
@@ -65,7 +80,7 @@ public final class ShardMapCache {
         }
     }
 
-    /** Nodes that the topology names are where it says. */
+    /** Returns the map with the topology's address for each node that the topology lists. */
     private ShardMap placed(ShardMap news) {
         Map<Integer, ShardMap.Node> own = new HashMap<>();
         nodes.forEach(node -> own.put(node.nodeId(), node));
@@ -74,17 +89,21 @@ public final class ShardMapCache {
                 .toList());
     }
 
-    /** Without hints about leaders. */
+    /** Returns the latest shard map, without leader hints. */
     public ShardMap map() {
         return map;
     }
 
-    /** Which replicas the groups of the map are to have. */
+    /** Returns the desired membership of the map's groups. */
     public DesiredMembership roster() {
         return roster;
     }
 
-    /** Takes over a newer map; durable on return. @return false if the known one is as new */
+    /**
+     * Adopts a newer shard map and its desired membership. Both are durable when this method returns.
+     *
+     * @return false if the cached map is already at least as new
+     */
     public boolean learn(ShardMap news, DesiredMembership newRoster) {
         if (news.revision() <= map.revision()) {
             return false;
@@ -98,7 +117,10 @@ public final class ShardMapCache {
         return true;
     }
 
-    /** Tells the other nodes; for the controller's leader, when its map has changed. */
+    /**
+     * Sends the shard map to the other nodes, except those that get it from their own controller replica. The
+     * controller's leader calls this when the map has changed.
+     */
     public void tell() {
         List<Integer> informed = roster.of(map.group(ShardMap.CONTROLLER)).isDone() ? controllerNodeIds() : List.of();
         for (ShardMap.Node node : map.nodes()) {
@@ -112,14 +134,14 @@ public final class ShardMapCache {
         return map.group(ShardMap.CONTROLLER).nodeIds();
     }
 
-    /** Answers who asks for the map, if this node's is newer. */
+    /** Responds to a peer's poll with the cached shard map if it is newer than the peer's. */
     public void answer(int from, ControlMessage.MapWanted wanted) {
         if (map.revision() > wanted.revision()) {
             notes.send(from, new ControlMessage.MapNews(map, roster));
         }
     }
 
-    /** Asks for a newer map if it is time to. */
+    /** Polls another node for a newer shard map if a poll is due. */
     public void tick(long nowMs) {
         if (nowMs < nextDeadlineMs()) {
             return;
@@ -129,7 +151,7 @@ public final class ShardMapCache {
         boolean anybody = asked % ANYBODY == 0;
         List<Integer> others = others(anybody);
         if (!others.isEmpty()) {
-            int next = anybody ? asked / ANYBODY : asked - asked / ANYBODY; // Each of them in turn.
+            int next = anybody ? asked / ANYBODY : asked - asked / ANYBODY; // Round-robin over the candidates.
             notes.send(others.get(next % others.size()), new ControlMessage.MapWanted(map.revision()));
         }
     }
@@ -140,7 +162,7 @@ public final class ShardMapCache {
         return all.stream().filter(id -> id != nodeId).toList();
     }
 
-    /** When to call {@link #tick} next. */
+    /** Returns the time at which {@link #tick} must be called next. */
     public long nextDeadlineMs() {
         return map.nodes().size() == 1 ? Long.MAX_VALUE : askAtMs;
     }

@@ -1,2 +1,5 @@
-/** What nodes tell each other beside Raft, and what each keeps of it: the newest map, and which disks are nearly full. */
+/**
+ * The control messages that nodes exchange outside of Raft, and the state that each node derives from them: the latest
+ * shard map, and which nodes are low on disk space.
+ */
 package kvctl.node.control;

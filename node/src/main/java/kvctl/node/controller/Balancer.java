@@ -8,23 +8,26 @@ import kvctl.protocol.Configuration;
 import kvctl.protocol.ShardMap;
 
 /**
- * Gives every group its share of the shards with the fewest moves (HAZARDS G2).
+ * Assigns shards to groups in proportion to their weights, using the minimum number of shard moves (HAZARDS G2).
  *
- * <p>A group's ideal share is shards * weight / sum of all weights. Balanced means that every group has its ideal share
- * rounded down or up, so no group is a whole shard off, and groups of equal weight differ by one at most. Which groups
- * round up is free as long as the sum is right: a move is saved wherever a group that has more than its share rounded
- * down may round up. Nothing else can save one, because a group keeps min(has, may have) shards whichever they are.
+ * <p>A group's ideal share is {@code shards * weight / totalWeight}. An assignment is balanced if every group has its
+ * ideal share rounded down or up, so no group is off by a whole shard, and groups of equal weight differ by at most one
+ * shard. Any groups may round up as long as the total is right, and rounding up saves one move for each group that
+ * currently has more than its rounded-down share. No other choice saves a move, because a group keeps
+ * {@code min(current, target)} shards regardless of which shards they are.
  */
 public final class Balancer {
     private Balancer() {}
 
     /**
-     * The balanced assignment that differs from {@code shardGroups} in the fewest shards. It depends on ids, weights and
-     * the present assignment alone, not on the order of {@code groups}. With equal weights, no shard moves between two
-     * groups that stay when others join or leave a balanced assignment.
+     * Returns the balanced assignment that differs from {@code shardGroups} in the fewest shards. The result depends
+     * only on ids, weights and the current assignment, not on the order of {@code groups}. With equal weights, no shard
+     * moves between two remaining groups when other groups join or leave a balanced assignment.
      *
-     * @param shardGroups group of each shard, {@link ShardMap#NO_GROUP} or the id of a group that is gone; not changed
-     * @param groups who shares the shards, ids and weights from 1; if there are none, nobody owns a shard
+     * @param shardGroups the current owner of each shard, which may be {@link ShardMap#NO_GROUP} or a removed group;
+     *     the array is not modified
+     * @param groups the groups that share the shards, with ids and weights of at least 1; if it is empty, all shards
+     *     are unassigned
      */
     public static int[] balance(int[] shardGroups, List<Configuration.Group> groups) {
         SortedMap<Integer, Integer> room = counts(shardGroups, groups);
@@ -48,7 +51,10 @@ public final class Balancer {
         return balanced;
     }
 
-    /** How many shards each group is to have; their sum is the number of shards, unless there is no group. */
+    /**
+     * Returns the target number of shards for each group id. The counts add up to the number of shards, unless there
+     * are no groups.
+     */
     private static SortedMap<Integer, Integer> counts(int[] shardGroups, List<Configuration.Group> groups) {
         int shards = shardGroups.length;
         long weights = groups.stream().mapToLong(Configuration.Group::weight).sum();
@@ -62,7 +68,7 @@ public final class Balancer {
         SortedMap<Integer, Integer> counts = new TreeMap<>();
         shares.forEach(share -> counts.put(share.groupId, share.floor));
         int left = shards - shares.stream().mapToInt(Share::floor).sum();
-        // The remainders add up to so many whole shards, so there are at least as many shares to round up.
+        // The fractional parts add up to the number of leftover shards, so at least that many shares can be rounded up.
         shares.stream()
                 .filter(share -> share.remainder > 0)
                 .sorted(Share.ROUND_UP_FIRST)
@@ -72,12 +78,15 @@ public final class Balancer {
     }
 
     /**
-     * The ideal share of one group is floor + remainder / weights.
+     * A group's ideal share of the shards, which is {@code floor + remainder / totalWeight}.
      *
-     * @param has shards that the group has now
+     * @param current the number of shards that the group owns now
      */
     private record Share(int groupId, int has, int floor, long remainder) {
-        /** Only the first rule saves moves; the others choose among equals. */
+        /**
+         * Orders shares by their priority for being rounded up. Only the first criterion saves moves; the others break
+         * ties.
+         */
         static final Comparator<Share> ROUND_UP_FIRST = Comparator.comparing((Share share) -> share.has <= share.floor)
                 .thenComparing(Share::remainder, Comparator.reverseOrder())
                 .thenComparing(Share::isUntouched)
@@ -88,7 +97,7 @@ public final class Balancer {
             return new Share(group.groupId(), has, (int) (ideal / weights), ideal % weights);
         }
 
-        /** Neither gives nor gets a shard as long as it is not rounded up. */
+        /** Returns whether the group neither loses nor gains a shard, provided that its share is not rounded up. */
         boolean isUntouched() {
             return has > 0 && has == floor;
         }

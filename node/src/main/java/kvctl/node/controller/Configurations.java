@@ -8,8 +8,8 @@ import kvctl.protocol.ProtocolException;
 import kvctl.storage.Tables;
 
 /**
- * All configurations by number, and by the request that made them. They stay on disk and are read when asked for, so
- * that a long history costs no memory.
+ * Stores the history of configurations, indexed by number and by the id of the request that created each one.
+ * Configurations are read from disk on demand, so a long history uses no memory.
  */
 final class Configurations {
     private final Tables.Table byNumber;
@@ -20,7 +20,11 @@ final class Configurations {
         byRequest = tables.table("requests");
     }
 
-    /** @param why what was said about its moves when it was made */
+    /**
+     * A stored configuration.
+     *
+     * @param explanation the explanation of its shard moves that was returned when it was created
+     */
     record Made(Configuration configuration, String why) {}
 
     void put(Made made) {
@@ -38,7 +42,7 @@ final class Configurations {
         byRequest.put(key, ControllerRows.sealed(key, row));
     }
 
-    /** @param number of a configuration that was put */
+    /** Returns the configuration with the given number, which must have been stored. */
     Made get(long number) {
         byte[] key = ControllerRows.key(number);
         String what = "configuration " + number;
@@ -52,7 +56,7 @@ final class Configurations {
         }
     }
 
-    /** Number of the configuration that the request made; 0 if it made none. */
+    /** Returns the number of the configuration that the request created, or 0 if it created none. */
     long madeBy(ControllerCommand.RequestId id) {
         byte[] key = ControllerRows.key(id.ms(), id.random());
         byte[] row = byRequest.get(key);

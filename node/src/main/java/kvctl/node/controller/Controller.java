@@ -13,16 +13,19 @@ import kvctl.raft.StateMachine;
 import kvctl.storage.Tables;
 
 /**
- * The state machine of the controller's group: numbered configurations, one being carried out at a time.
+ * The replicated state machine of the shard controller. It maintains a sequence of numbered configurations, of which
+ * only one is in progress at a time.
  *
- * <p>A change makes the next configuration if the newest one is complete and, should the request name it, the expected
- * one (HAZARDS G1, G3). Its shards then move one by one, and each arrival is an entry, {@link #moved}; after the last
- * one the configuration is complete. A repeat of a request that made a configuration gets the first answer; a refused
- * one is forgotten, so its repeat is judged anew.
+ * <p>A change creates the next configuration only if the latest one is complete and, when the request names an expected
+ * number, has that number (HAZARDS G1, G3). The shards then migrate one by one, and each finished migration is logged
+ * as an {@link #encodeShardMoved} entry. The configuration is complete after the last one. Requests are idempotent: a
+ * retry of a request that created a configuration gets the original response. Rejections are not recorded, so a retry
+ * of a rejected request is evaluated again.
  *
- * <p>Replies are {@link Response.Reconfigured}, {@link Response.Ok} or {@link Response.Refused}: BAD_REQUEST for a change
- * that makes no sense, CONFLICT for one that comes at the wrong moment; a refusal changes nothing. A damaged row or an
- * unreadable command throws, which stops the node. Arrays in what is handed out must not be changed. Not thread-safe.
+ * <p>Replies are {@link Response.Reconfigured}, {@link Response.Ok} or {@link Response.Refused}, with
+ * {@code BAD_REQUEST} for an invalid change and {@code CONFLICT} for one that cannot be made in the current state. A
+ * rejection changes nothing. A corrupt row or an undecodable command throws an exception, which stops the node. Callers
+ * must not modify the arrays in returned objects. Not thread-safe.
  */
 public final class Controller implements StateMachine {
     private final Tables tables;
@@ -34,17 +37,23 @@ public final class Controller implements StateMachine {
     private long lastAppliedTerm;
     private ControllerState state;
 
-    /** What {@link #map} gives; null if the state has changed since. */
+    /** The cached result of {@link #map}, or null if the state has changed since it was built. */
     private ShardMap map;
 
-    /** The tables that are in memory; an installed snapshot makes others. */
+    /**
+     * The generation of the tables from which the in-memory state was loaded. Installing a snapshot starts a new
+     * generation.
+     */
     private long loadedGeneration = -1;
 
     /**
-     * @param first map of the topology with number 1: configuration 1 as long as nothing is applied, and for ever the
-     *     cluster's id, and the nodes and the group {@link ShardMap#CONTROLLER} as they began. The same on all replicas
-     * @param firstGroups the groups of configuration 1, in the order of their ids
-     * @throws IllegalArgumentException if {@code first} is not such a map
+     * Creates the controller state machine and loads its state from the tables.
+     *
+     * @param initialMap the topology's shard map, which has number 1 and must be the same on all replicas. It defines
+     *     configuration 1 until an entry is applied, and permanently supplies the cluster id, the initial nodes and the
+     *     initial {@link ShardMap#CONTROLLER} group
+     * @param initialGroups the groups of configuration 1, ordered by id
+     * @throws IllegalArgumentException if {@code initialMap} does not have number 1 or has no controller group
      */
     public Controller(Tables tables, ShardMap first, List<Configuration.Group> firstGroups) {
         if (first.number() != 1 || first.group(ShardMap.CONTROLLER) == null) {
@@ -59,9 +68,11 @@ public final class Controller implements StateMachine {
     }
 
     /**
-     * The bytes to propose for a change; ask {@link #plan} first, so that what is refused is not in the log.
+     * Encodes a reconfiguration request as a command to propose. Call {@link #plan} first to keep rejected changes out
+     * of the log.
      *
-     * @throws IllegalArgumentException with a line for the user if it is over 64 KiB, or only to be planned
+     * @throws IllegalArgumentException with a user-facing message if the command exceeds 64 KiB or the request is only
+     *     a dry run
      */
     public static byte[] reconfigure(Request.Reconfigure request) {
         if (request.planOnly()) {
@@ -70,27 +81,35 @@ public final class Controller implements StateMachine {
         return ControllerCommand.encode(command(request));
     }
 
-    /** The bytes to propose when a shard has arrived where configuration {@code number} wants it; repeats do no harm. */
+    /**
+     * Encodes the idempotent command that records that a shard has reached its owner in configuration {@code number}.
+     */
     public static byte[] moved(int shardId, long number) {
         return ControllerCommand.encode(new ControllerCommand.Moved(shardId, number));
     }
 
-    /** The bytes to propose when a group has the replicas that entry {@code since} wanted; repeats do no harm. */
+    /**
+     * Encodes the idempotent command that records that a group has completed the membership change requested at log
+     * index {@code requestIndex}.
+     */
     public static byte[] placed(int groupId, long since) {
         return ControllerCommand.encode(new ControllerCommand.Placed(groupId, since));
     }
 
-    /** The bytes to propose to let a node in again that lost its disk; repeats do no harm. */
+    /** Encodes the idempotent command that readmits a node that has lost its disk. */
     public static byte[] readmit(int nodeId, long incarnation) {
         return ControllerCommand.encode(new ControllerCommand.Readmit(nodeId, incarnation));
     }
 
-    /** The bytes to propose to pause, resume or throttle moves. */
+    /** Encodes the command that pauses, resumes or throttles shard migrations. */
     public static byte[] steer(Request.SteerMoves request) {
         return ControllerCommand.encode(new ControllerCommand.Steer(request.paused(), request.bytesPerS()));
     }
 
-    /** True if nodes of older versions can't read the entry that asks for it. */
+    /**
+     * Returns whether the change affects nodes or replica placement. Older releases cannot decode the log entry for
+     * such a change.
+     */
     public static boolean changesMembers(Change change) {
         return ReplicaPlacement.isFor(change);
     }
@@ -100,7 +119,7 @@ public final class Controller implements StateMachine {
         return new ControllerCommand.Reconfigure(id, request.expectedNumber(), request.change());
     }
 
-    /** Takes everything that is in memory from the tables, if they were replaced. */
+    /** Reloads the in-memory state if a snapshot has replaced the tables. */
     private void loadIfReplaced() {
         if (loadedGeneration == tables.generation()) {
             return;
@@ -187,10 +206,10 @@ public final class Controller implements StateMachine {
         }
     }
 
-    /** The answer to a request, and the roster if it is carried out. */
+    /** The response to a reconfiguration request, and the desired membership that results if the request is applied. */
     private record Decision(Response answer, DesiredMembership roster) {}
 
-    /** What becomes of the request in the state as it is now; nothing is changed. */
+    /** Evaluates a reconfiguration request against the current state without modifying that state. */
     private Decision decide(ControllerCommand.Reconfigure request, long index) {
         long made = configurations.madeBy(request.id());
         if (made != 0) {
@@ -228,7 +247,10 @@ public final class Controller implements StateMachine {
         return answered(new Response.Reconfigured(newest, after, PlanExplanation.line(newest, after, change)));
     }
 
-    /** Nodes and replicas are no part of who owns which shard, but each change of them has a number, too. */
+    /**
+     * Evaluates a change to nodes or replica placement. Such a change does not affect shard ownership, but it still
+     * gets a new configuration number.
+     */
     private Decision placing(Change change, long index) throws InvalidChangeException {
         Configuration newest = state.newest();
         ReplicaPlacement placing = new ReplicaPlacement(state.map(first), first.nodes(), state.roster());
@@ -261,16 +283,20 @@ public final class Controller implements StateMachine {
         return new Response.Refused(Response.Code.BAD_REQUEST, message, 0);
     }
 
-    /** What the request would be answered if it were the next entry; {@code planOnly} is not looked at. */
+    /**
+     * Performs a dry run: returns the response that the request would get if it were the next log entry. The request's
+     * {@code planOnly} flag is ignored.
+     */
     public Response plan(Request.Reconfigure request) {
         loadIfReplaced();
         return decide(command(request), lastApplied + 1).answer;
     }
 
     /**
-     * Reads a configuration of the state as it is now; whether a client may be told is the caller's to know.
+     * Reads a configuration from the local state. The caller must ensure that this state is fresh enough to show to a
+     * client.
      *
-     * @param number 0: the newest
+     * @param number the configuration number, or 0 for the latest one
      * @return {@link Response.ConfigurationReply}, or {@link Response.Refused} if there is no such configuration
      */
     public Response configuration(long number) {
@@ -286,15 +312,16 @@ public final class Controller implements StateMachine {
         return new Response.ConfigurationReply(configurations.get(number).configuration(), 0);
     }
 
-    /** The newest configuration, complete or not. */
+    /** Returns the latest configuration, whether or not its migrations have finished. */
     public Configuration newest() {
         loadIfReplaced();
         return state.newest();
     }
 
     /**
-     * Who owns which shard now, and who is to own it. The same object until the state changes. Groups that leave are in
-     * it until the configuration without them is complete (HAZARDS G11). Leaders are not known here.
+     * Returns the shard map, which has the current owner and the migration target of each shard, but no leader hints.
+     * The same instance is returned until the state changes. A leaving group stays in the map until the configuration
+     * that removes it is complete (HAZARDS G11).
      */
     public ShardMap map() {
         loadIfReplaced();
@@ -304,13 +331,13 @@ public final class Controller implements StateMachine {
         return map;
     }
 
-    /** Where replicas are to be, beside the map. */
+    /** Returns the desired membership that accompanies the shard map. */
     public DesiredMembership roster() {
         loadIfReplaced();
         return state.roster();
     }
 
-    /** The shard is still on its way into configuration {@code number}, which is the newest. */
+    /** Returns whether {@code number} is the latest configuration and the shard has not finished migrating in it. */
     public boolean isPending(int shardId, long number) {
         loadIfReplaced();
         return state.isPending(shardId, number);

@@ -7,37 +7,39 @@ import kvctl.protocol.ConfigurationCodec;
 import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
 
-/** What is in an entry of the controller's log. Bytes: a kind (1), then the fields in their order. */
+/** A command in the controller's Raft log. It is encoded as a type byte followed by the fields in declaration order. */
 sealed interface ControllerCommand {
-    /** Longest command in bytes; a join of 256 groups of 9 nodes has less than half of it. */
+    /** The maximum size of an encoded command. A join of 256 groups with 9 nodes each needs less than half of it. */
     int MAX_BYTES = 64 << 10;
 
-    /** Asks for the next configuration. */
+    /** Requests a change that creates the next configuration. */
     record Reconfigure(RequestId id, long expectedNumber, Change change) implements ControllerCommand {}
 
-    /** A shard has arrived where configuration {@code number} wants it. */
+    /** Records that a shard has reached its owner in configuration {@code number}. */
     record Moved(int shardId, long number) implements ControllerCommand {}
 
     /**
-     * Steers moves.
+     * Pauses, resumes or throttles shard migrations.
      *
-     * @param paused null: as it is
-     * @param bytesPerS 0: as fast as it goes; negative: as it is
+     * @param paused whether migrations are paused, or null to leave that unchanged
+     * @param bytesPerS the rate limit; 0 means unlimited, and a negative value leaves the limit unchanged
      */
     record Steer(Boolean paused, long bytesPerS) implements ControllerCommand {}
 
-    /** The members of a group are as the entry {@code since} wanted them. */
+    /** Records that a group has completed the membership change requested at log index {@code requestIndex}. */
     record Placed(int groupId, long since) implements ControllerCommand {}
 
-    /** A node that lost its disk is let in with another one. */
+    /** Readmits a node that has lost its disk, with the incarnation of its new disk. */
     record Readmit(int nodeId, long incarnation) implements ControllerCommand {}
 
-    /** Names one request, so that its repeat is recognised. */
+    /** The idempotency key of a request, by which a retry is recognized. */
     record RequestId(long ms, long random) {}
 
     /**
-     * @throws IllegalArgumentException with a line for the user if it is too long, or has a number that no command may
-     *     have: in the log it would stop every replica
+     * Encodes a command and verifies that it can be decoded, because an undecodable log entry would stop every replica.
+     *
+     * @throws IllegalArgumentException with a user-facing message if the command is too long or contains a number that
+     *     is out of range
      */
     static byte[] encode(ControllerCommand command) {
         BytesWriter out = new BytesWriter();
@@ -78,7 +80,12 @@ sealed interface ControllerCommand {
         return bytes;
     }
 
-    /** @throws IllegalStateException if the bytes are not what {@link #encode} writes: the log is damaged or too new */
+    /**
+     * Decodes a command from a log entry.
+     *
+     * @throws IllegalStateException if the bytes were not produced by {@link #encode}, which means that the log is
+     *     corrupt or from a newer release
+     */
     static ControllerCommand decode(byte[] bytes) {
         try {
             BytesReader in = new BytesReader(bytes);
@@ -115,7 +122,7 @@ sealed interface ControllerCommand {
         }
     }
 
-    /** The codes are in logs on disk: never reuse one. */
+    /** The type codes of commands. They are stored in logs on disk, so a code must never be reused. */
     final class Kind {
         static final int RECONFIGURE = 1;
         static final int MOVED = 2;

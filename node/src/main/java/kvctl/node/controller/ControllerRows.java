@@ -4,11 +4,11 @@ import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.storage.RowChecksum;
 
-/** Sealed rows of the controller's tables. */
+/** Encodes and verifies the checksummed rows of the controller's tables. */
 final class ControllerRows {
     private ControllerRows() {}
 
-    /** A writer with room for the seal; {@link #sealed} ends the row. */
+    /** Returns a row writer with space reserved for the checksum, which {@link #finishRow} fills in. */
     static BytesWriter begin() {
         BytesWriter row = new BytesWriter();
         row.u32(0);
@@ -19,7 +19,11 @@ final class ControllerRows {
         return new RowChecksum().seal(key, row.toBytes());
     }
 
-    /** @throws IllegalStateException if the row is missing or damaged, which stops the node */
+    /**
+     * Verifies a row's checksum and returns a reader for its contents.
+     *
+     * @throws IllegalStateException if the row is missing or corrupt, which stops the node
+     */
     static BytesReader open(byte[] key, byte[] row, String what) {
         if (row == null) {
             throw new IllegalStateException(what + " is missing in the controller's tables");
@@ -30,7 +34,7 @@ final class ControllerRows {
         return new BytesReader(row, RowChecksum.BYTES, row.length);
     }
 
-    /** Unsigned, so rows stand in the order of their numbers. */
+    /** Encodes numbers as an unsigned big-endian key, so that rows sort in numeric order. */
     static byte[] key(long... numbers) {
         BytesWriter key = new BytesWriter(Long.BYTES * numbers.length);
         for (long number : numbers) {

@@ -13,28 +13,31 @@ import kvctl.protocol.ProtocolException;
 import kvctl.protocol.ShardMap;
 import kvctl.storage.Tables;
 
-/** The newest configuration and how far it is carried out: everything that changes without a new configuration. */
+/**
+ * The controller's mutable state: the latest configuration, the progress of its migrations, and all other state that
+ * can change without a new configuration.
+ */
 final class ControllerState {
     private static final byte[] KEY = ControllerRows.key(0);
 
-    /** The one before {@link #newest}; null if that is the first. */
+    /** The configuration that precedes {@link #latest}, or null if the latest one is the first. */
     private Configuration before;
 
     private Configuration newest;
 
-    /** Shards that still belong to the group of {@link #before}. */
+    /** The shards that have not migrated yet and still belong to their owner in {@link #previous}. */
     private final BitSet pending = new BitSet();
 
     private int nextGroupId;
     private ShardMap.Steering steering;
     private DesiredMembership roster = DesiredMembership.FIRST;
 
-    /** Log index of the last entry that changed anything here. */
+    /** The log index of the last entry that changed this state. */
     private long revision;
 
     private ControllerState() {}
 
-    /** The state before the first entry. */
+    /** Returns the state before any log entry has been applied. */
     static ControllerState first(Configuration first) {
         ControllerState state = new ControllerState();
         state.newest = first;
@@ -103,7 +106,7 @@ final class ControllerState {
         return pending.cardinality();
     }
 
-    /** All moves of the newest configuration, finished or not. */
+    /** Returns the total number of shard moves in the latest configuration, including finished ones. */
     int moves() {
         return before == null ? 0 : before.movesTo(newest).size();
     }
@@ -112,7 +115,10 @@ final class ControllerState {
         return number == newest.number() && shardId >= 0 && pending.get(shardId);
     }
 
-    /** Begins to carry out {@code next}; nothing is pending of the one before. */
+    /**
+     * Makes {@code next} the latest configuration and marks its shard moves as pending. The preceding configuration
+     * must be complete.
+     */
     void begin(Configuration next, long index) {
         before = newest;
         newest = next;
@@ -122,14 +128,14 @@ final class ControllerState {
         forgetLeft();
     }
 
-    /** The shard, which is pending, has arrived. */
+    /** Records that a pending shard has finished migrating. */
     void moved(int shardId, long index) {
         pending.clear(shardId);
         revision = index;
         forgetLeft();
     }
 
-    /** Groups without a shard to give are gone. */
+    /** Removes the groups that have left from the desired membership, once no migration is pending. */
     private void forgetLeft() {
         if (pending.isEmpty()) {
             Set<Integer> groupIds = new TreeSet<>(Set.of(ShardMap.CONTROLLER));
@@ -138,7 +144,7 @@ final class ControllerState {
         }
     }
 
-    /** Changes nothing if it is the same. */
+    /** Sets the desired membership. The revision advances only if the value changes. */
     void roster(DesiredMembership next, long index) {
         if (!next.equals(roster)) {
             roster = next;
@@ -146,7 +152,7 @@ final class ControllerState {
         }
     }
 
-    /** Changes nothing if moves are steered so already. */
+    /** Updates the pause flag and rate limit for migrations. The revision advances only if one of them changes. */
     void steer(ControllerCommand.Steer steer, long index) {
         ShardMap.Steering wanted = new ShardMap.Steering(
                 steer.paused() == null ? steering.paused() : steer.paused(),
@@ -157,7 +163,11 @@ final class ControllerState {
         }
     }
 
-    /** @param first has the cluster's id, and the nodes and the controller's group as they began */
+    /**
+     * Builds the shard map for the current state.
+     *
+     * @param initialMap supplies the cluster id, the initial nodes and the initial controller group
+     */
     ShardMap map(ShardMap first) {
         int[] shardGroups = newest.shardGroups().clone();
         int[] movingTo = new int[shardGroups.length];
@@ -171,7 +181,7 @@ final class ControllerState {
         groups.put(
                 ShardMap.CONTROLLER, new ShardMap.Group(ShardMap.CONTROLLER, controller.name(), controllerNodeIds, 0));
         newest.groups().forEach(group -> groups.put(group.groupId(), group(group)));
-        if (!pending.isEmpty()) { // who leaves stays up until everything has arrived (HAZARDS G11)
+        if (!pending.isEmpty()) { // A leaving group keeps running until all shards have migrated (HAZARDS G11).
             before.groups().forEach(group -> groups.put(group.groupId(), group(group)));
         }
         return new ShardMap(

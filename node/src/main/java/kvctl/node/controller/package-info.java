@@ -1,10 +1,11 @@
 /**
- * The controller's state machine: numbered configurations that say which group is to own which shard, and how far the
- * newest of them is carried out.
+ * The state machine of the shard controller. It stores the numbered configurations that assign shards to groups, and
+ * tracks the migration progress of the latest one.
  *
- * <p>Read {@link kvctl.node.controller.Balancer} (which shards move), {@code Sharding} (what a change makes of a configuration,
- * and what is refused), then {@link kvctl.node.controller.Controller} (what an entry does, what can be asked). Nothing here
- * knows a clock, a random number or a thread: states and replies depend on the topology's first configuration and the
- * entries alone, however they were cut into batches (HAZARDS R15, G2).
+ * <p>Start with {@link kvctl.node.controller.ShardBalancer}, which decides which shards move. Then read
+ * {@code ShardingPlanner}, which validates a change and computes the next configuration, and
+ * {@link kvctl.node.controller.Controller}, which applies log entries and serves queries. The package uses no clocks,
+ * randomness or threads: state and replies depend only on the topology's initial configuration and the log entries,
+ * regardless of how the entries are batched (HAZARDS R15, G2).
  */
 package kvctl.node.controller;

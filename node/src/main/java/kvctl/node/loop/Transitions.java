@@ -15,9 +15,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds what has changed since the last look, and writes it to the node's log for people, and to the {@link NodeEventLog}: roles,
- * terms, leaders, shards, faults, room. Never single requests, so a busy node writes no more than an idle one. One
- * thread uses it: the node's loop.
+ * Detects changes in roles, terms, leaders, shard ownership, faults and disk space by polling, and writes them to the
+ * node's text log and to the {@link NodeEventLog}. It never logs individual requests, so a busy node logs no more than
+ * an idle one. Only the node's event loop thread uses this class.
  */
 final class Transitions {
     private static final Logger LOG = LoggerFactory.getLogger(Transitions.class);
@@ -33,10 +33,12 @@ final class Transitions {
     private ShardMap seenMap;
 
     /**
-     * @param storage what fills up: disk or memory
-     * @param faults those in force: id, blank, what was asked for
-     * @param metrics where the same is counted
-     * @param diary where the same is kept for who watches
+     * Creates a logger that observes the given node core.
+     *
+     * @param storageMedium the word for the storage in log lines: disk or memory
+     * @param faults supplies the active faults, each as its id, a space and its specification
+     * @param metrics counts the changes
+     * @param eventLog retains the changes for diagnostics clients
      */
     Transitions(Core core, String storage, Supplier<Collection<String>> faults, Metrics metrics, NodeEventLog diary) {
         this.diary = diary;
@@ -48,9 +50,10 @@ final class Transitions {
     }
 
     /**
-     * Returns true if clients may have to be told of another leader: a role, a term or a leader has changed.
+     * Logs the changes since the last call. Returns true if a role, term or leader has changed, in which case the
+     * leader hints for clients may need a refresh.
      *
-     * @param nowMs now, on the clock that the replicas are given
+     * @param nowMs the current time on the replica clock
      */
     boolean look(long nowMs) {
         boolean leadersChanged = false;
