@@ -8,20 +8,25 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 
 /**
- * {@code ~} and {@code ~/x} in the names of files and folders mean the user's home folder. A shell replaces them before kvctl sees
- * them; at the prompt and in scripts nobody does. Keys and values stay as they are. Stateless.
+ * Expands {@code ~} and {@code ~/x} in file and directory arguments to the user's home directory. A system shell does
+ * this before kvctl starts, but in the REPL and in scripts kvctl has to do it. Keys and values are never expanded.
+ * Stateless.
  */
 public final class HomeFolder {
     private HomeFolder() {}
 
-    /** The name of a file as a shell would hand it over. */
+    /** Expands a leading tilde in a file name, as a system shell would. */
     public static String named(Shell shell, String file) {
         return file.equals("~") || file.startsWith("~/")
                 ? Home.user(shell.console().env()) + file.substring(1)
                 : file;
     }
 
-    /** The same words with the names of files in them as a shell would hand them over. @param root of the tree that parses them */
+    /**
+     * Returns the arguments with the tilde expanded in those that name a file or directory.
+     *
+     * @param root the root of the command tree that will parse the arguments
+     */
     public static String[] inWords(Shell shell, CommandSpec root, String... words) {
         if (Arrays.stream(words).noneMatch(word -> word.startsWith("~") || word.contains("=~"))) {
             return words;
@@ -48,7 +53,7 @@ public final class HomeFolder {
             } else if (place == 0 && command.subcommands().containsKey(word)) {
                 command = command.subcommands().get(word).getCommandSpec();
             } else if (command.parser().stopAtPositional()) {
-                return named; // What follows is another command, whose turn comes.
+                return named; // The remaining arguments form a nested command, which is expanded when it runs.
             } else {
                 int at = place++;
                 boolean isFile = command.positionalParameters().stream()

@@ -12,9 +12,9 @@ import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.ShardMap;
 
-/** The nodes of the cluster that the commands are connected to, to be asked about leaders and faults. */
+/** Queries the nodes of the connected cluster for their leaders and active faults. */
 public final class NodeResolver implements NodeSelector.Nodes {
-    /** For a node that was paused, and will hardly answer. */
+    /** The request timeout for a paused node, which is unlikely to respond. */
     private static final long PAUSED_MS = 1_000;
 
     private final Shell shell;
@@ -33,7 +33,11 @@ public final class NodeResolver implements NodeSelector.Nodes {
         return map.nodes().stream().map(ShardMap.Node::name).toList();
     }
 
-    /** @param node name of a node of {@link #nodes} */
+    /**
+     * Returns the id of a node.
+     *
+     * @param node one of the names returned by {@link #nodeNames}
+     */
     public int id(String node) {
         return map.nodeId(node);
     }
@@ -43,7 +47,10 @@ public final class NodeResolver implements NodeSelector.Nodes {
         return view().map();
     }
 
-    /** Waits for one as long as a request would: the last one may just have been cut off. */
+    /**
+     * Returns the name of the group's leader, or null if there is none. Waits up to the request timeout for an
+     * election, because the previous leader may just have been partitioned away.
+     */
     @Override
     public String leader(ShardMap.Group group) {
         ClusterView.Node leader = view().leader(group.groupId());
@@ -67,30 +74,33 @@ public final class NodeResolver implements NodeSelector.Nodes {
         return view;
     }
 
-    /** Forgets which node leads, so that the next question looks again. */
+    /** Discards the cached cluster view, so that the next call queries the nodes again. */
     public void refresh() {
         view = null;
     }
 
-    /** A node answers at once, whatever its disk and its links do; but a busy one has as long as for any request. */
+    /**
+     * Returns the timeout for a fault request. Disk and link faults do not delay the response, but the node may be
+     * busy, so it gets the normal request timeout unless it is paused.
+     */
     private long limitMs(String node) {
         ClusterDir dir = connection.target().dir();
         boolean isPaused = dir != null && dir.state(node) == NodeRun.State.PAUSED;
         return isPaused ? PAUSED_MS : shell.settings().requestMs();
     }
 
-    /** The faults of these nodes. */
+    /** Returns a handle for listing, injecting and removing faults on the cluster's nodes. */
     public RunningFaults faults() {
         return new RunningFaults(map, this::ask, shell::pause);
     }
 
-    /** Asks nodes, all at the same time; the answers are in the order of the questions. */
+    /** Sends fault requests to nodes concurrently and returns the responses in the order of the requests. */
     public List<Answer> ask(List<Question> questions) {
         List<Answer> answers = connection.await(RunningFaults.answers(
                 questions, each -> connection.faults(id(each.node()), each.request(), limitMs(each.node()))));
         for (Answer answer : answers) {
             if (answer.problem() != null && answer.problem().code() == KvException.Code.FORBIDDEN) {
-                throw answer.problem(); // Whoever may not ask one node may not ask the others.
+                throw answer.problem(); // If one node denies access, all others will too.
             }
         }
         return answers;

@@ -17,27 +17,38 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * Which nodes a user means: names, {@code all}, {@code random}, {@code leader:GROUP} and {@code follower:GROUP}, where
- * GROUP is a group's name (the controller's is {@code controller}), or the number of one of its shards; and
- * {@code leader-of:KEY} and {@code follower-of:KEY}, of the group that has the key. {@code leader(GROUP)}, which needs
- * quotes in a shell, means the same as {@code leader:GROUP}.
+ * Resolves node selector expressions to node names. A selector is one of:
+ * <ul>
+ * <li>a node name, {@code all} or {@code random};
+ * <li>{@code leader:GROUP} or {@code follower:GROUP}, where GROUP is a group name ({@code controller} for the
+ *     controller) or the number of one of the group's shards;
+ * <li>{@code leader-of:KEY} or {@code follower-of:KEY}, which refer to the group that owns the key.
+ * </ul>
+ *
+ * <p>{@code leader(GROUP)} is equivalent to {@code leader:GROUP}, but needs quotes in a system shell.
  */
 public final class NodeSelector {
     private static final Pattern ROLE =
             Pattern.compile("(leader|follower)(?:\\((?<old>[^()]*)\\)|:(?<group>.*)|-of:(?<key>.*))", Pattern.DOTALL);
 
-    /** One of several with commas between. A key goes on to the comma, or has quotes of its own around it. */
+    /**
+     * Matches one selector in a comma-separated list. A key extends to the next comma, unless it is enclosed in its own
+     * quotes.
+     */
     private static final Pattern ITEM =
             Pattern.compile("(?:leader|follower)-of:(?:(?:'[^']*'|\"[^\"]*\")(?=\\s*(?:,|$))|[^,]*)|[^,\\s]+");
 
-    /** What is known of the nodes; everything but {@link #nodes} may have to ask them. */
+    /**
+     * The cluster information that is needed to resolve selectors. All methods except {@link #nodeNames} may have to
+     * query the nodes.
+     */
     public interface Nodes {
-        /** Names, in the order in which they are listed. */
+        /** Returns the names of all nodes in the order in which the cluster lists them. */
         List<String> nodes();
 
         ShardMap map();
 
-        /** The node that leads the group; null if none does. */
+        /** Returns the name of the node that leads the group, or null if the group has no leader. */
         String leader(ShardMap.Group group);
 
         boolean answers(String node);
@@ -51,7 +62,7 @@ public final class NodeSelector {
         this.random = random;
     }
 
-    /** The nodes of a topology, as far as they answered. */
+    /** Returns the cluster information for a topology, based on the nodes that responded to a survey. */
     public static Nodes of(Survey survey, Topology topology) {
         return new Nodes() {
             @Override
@@ -77,10 +88,10 @@ public final class NodeSelector {
     }
 
     /**
-     * The nodes' names in listed order, each once.
+     * Resolves selectors to distinct node names, in the order in which the cluster lists its nodes.
      *
-     * @param words each may be several with commas between
-     * @throws UserException if a word means no node, or a group has no leader at the moment
+     * @param args the arguments, each of which may contain several comma-separated selectors
+     * @throws UserException if a selector matches no node, or refers to a group that currently has no leader
      */
     public List<String> select(List<String> words) {
         Set<String> chosen = new LinkedHashSet<>();
@@ -94,7 +105,7 @@ public final class NodeSelector {
         return nodes.nodes().stream().filter(chosen::contains).toList();
     }
 
-    /** What stands between the commas of a word, or between its blanks. */
+    /** Splits an argument into selectors at commas and spaces. */
     public static List<String> items(String word) {
         return ITEM.matcher(word)
                 .results()
@@ -102,12 +113,19 @@ public final class NodeSelector {
                 .toList();
     }
 
-    /** True if the word depends on which node leads at the moment. */
+    /**
+     * Returns whether the selector names a leader or follower, so that its result depends on which node currently
+     * leads.
+     */
     public static boolean isRole(String word) {
         return ROLE.matcher(word).matches();
     }
 
-    /** @param whole the word that this one stands in */
+    /**
+     * Resolves a single selector to node names.
+     *
+     * @param argument the complete argument that contains the selector, for the error hint
+     */
     private List<String> names(String word, String whole) {
         List<String> all = nodes.nodes();
         if (all.contains(word)) {
@@ -131,12 +149,20 @@ public final class NodeSelector {
                 Words.nodes(nodes.nodes()) + "; or all, random, leader:GROUP or leader-of:KEY" + ofKeys);
     }
 
-    /** The group of that name, or number of a shard; all that own shards if it is null. @throws UserException if there is none */
+    /**
+     * Returns the group with the given name or shard number, or all data groups if {@code name} is null.
+     *
+     * @throws UserException if there is no such group
+     */
     public static List<ShardMap.Group> groups(ShardMap map, String name) {
         return name == null ? map.dataGroups() : List.of(group(map, "leader:" + name));
     }
 
-    /** The node of that name. @throws UserException (usage) naming those that there are */
+    /**
+     * Returns the node with the given name.
+     *
+     * @throws UserException with the usage exit code and a list of the known nodes, if there is no such node
+     */
     public static ShardMap.Node named(ShardMap map, String name) {
         List<String> known = map.nodes().stream().map(ShardMap.Node::name).toList();
         if (!known.contains(name)) {
@@ -146,10 +172,10 @@ public final class NodeSelector {
     }
 
     /**
-     * The group that a word such as {@code leader:g1} or {@code leader-of:city} speaks of.
+     * Returns the group that a selector such as {@code leader:g1} or {@code leader-of:city} refers to.
      *
-     * @param role for which {@link #isRole} is true
-     * @throws UserException if there is none
+     * @param role a selector for which {@link #isRoleSelector} returns true
+     * @throws UserException if there is no such group
      */
     public static ShardMap.Group group(ShardMap map, String role) {
         Matcher matcher = ROLE.matcher(role);
@@ -178,7 +204,7 @@ public final class NodeSelector {
                         + "; for a key use leader-of:KEY");
     }
 
-    /** The group that has the key, whether it exists or not. */
+    /** Returns the group that owns the key's shard. The key does not have to exist. */
     private static ShardMap.Group owner(ShardMap map, String word) {
         boolean quoted = word.matches("(?s)'[^']*'|\"[^\"]*\"");
         byte[] key = Keys.of(quoted ? word.substring(1, word.length() - 1) : word);
@@ -204,7 +230,7 @@ public final class NodeSelector {
         return leader;
     }
 
-    /** One that answers, so that "kill a follower" always hits a working one. */
+    /** Picks a random follower that responds, so that "kill a follower" always affects a working node. */
     private String follower(ShardMap.Group group) {
         String leader = leader(group);
         List<String> followers = new ArrayList<>();

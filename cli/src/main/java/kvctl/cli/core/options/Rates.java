@@ -3,15 +3,18 @@ package kvctl.cli.core.options;
 import java.util.Locale;
 import kvctl.text.UserException;
 
-/** Bytes per second as users write them: {@code 4MiB}, {@code 512KiB/s}, {@code 1.5M}, {@code 500000}, {@code off}. */
+/**
+ * Parses transfer rates in bytes per second, such as {@code 4MiB}, {@code 512KiB/s}, {@code 1.5M}, {@code 500000} or
+ * {@code off}.
+ */
 public final class Rates {
     private Rates() {}
 
     /**
-     * Reads a rate; K, M and G are powers of 1024 with and without {@code iB}.
+     * Parses a transfer rate. The units K, M and G are powers of 1024, with or without the suffix {@code iB}.
      *
-     * @return bytes per second; 0 for off
-     * @throws UserException (usage) if the text is no rate
+     * @return the rate in bytes per second, or 0 for {@code off}
+     * @throws UserException with the usage exit code, if the text is not a rate
      */
     public static long parse(String text) {
         String rest = text.trim().toLowerCase(Locale.ROOT);

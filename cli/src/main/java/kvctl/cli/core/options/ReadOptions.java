@@ -9,7 +9,10 @@ import kvctl.client.Reads;
 import kvctl.text.UserException;
 import picocli.CommandLine.Option;
 
-/** Options that say how to read; without them the settings of the shell hold. */
+/**
+ * The {@code --read} and {@code --from} options, which select the consistency level of a read and the node that serves
+ * it. They default to the shell's settings.
+ */
 public final class ReadOptions {
     public static final String LEVEL =
             "What the read has to see. linearizable: every write that was acknowledged before it. lease: the same, as long "
@@ -28,12 +31,15 @@ public final class ReadOptions {
             description = NODE)
     private String from;
 
-    /** How to read; null: as the cluster's topology says. */
+    /**
+     * Returns the read mode from the options or the shell's settings, or null for the default of the cluster's
+     * topology.
+     */
     public Reads of(Shell shell) {
         return of(shell, level, from);
     }
 
-    /** The same again, as words of a command line with a blank before them. */
+    /** Returns the options as command-line text with a leading space, or an empty string if none was given. */
     public String words() {
         return (level == null ? "" : " --read " + Words.quoted(level))
                 + (from == null ? "" : " --from " + Words.quoted(from));
@@ -48,7 +54,7 @@ public final class ReadOptions {
         return asked.from(from.equals("each") ? Reads.EACH : node(shell, from));
     }
 
-    /** Id of the one node that the word means. */
+    /** Returns the id of the node that the selector names, and fails if it names several. */
     public static int node(Shell shell, String word) {
         List<Integer> nodes = nodes(shell, word);
         if (nodes.size() != 1) {
@@ -58,7 +64,7 @@ public final class ReadOptions {
         return nodes.get(0);
     }
 
-    /** Ids of the nodes that the word means, as in {@code n1,n5}. */
+    /** Returns the ids of the nodes that a selector list such as {@code n1,n5} names. */
     public static List<Integer> nodes(Shell shell, String word) {
         NodeResolver places = new NodeResolver(shell);
         return new NodeSelector(places, new SplittableRandom())

@@ -11,16 +11,23 @@ import kvctl.protocol.SymbolicLinks;
 import kvctl.text.FileError;
 import kvctl.text.UserException;
 
-/** Files that a command writes when its work is done, which may take long: so they are tried before. Stateless. */
+/**
+ * Helpers for files that a command writes when it finishes, such as reports. The command may run for a long time, so it
+ * checks in advance that the file is writable. Stateless.
+ */
 public final class ResultFile {
-    /** Writes what belongs into a file. */
+    /** A callback that writes the contents of a result file. */
     public interface Content {
         void write(Path file) throws IOException;
     }
 
     private ResultFile() {}
 
-    /** Opens the file, and leaves what is in it. @param file null: none is wanted */
+    /**
+     * Checks that the file can be written, without changing its contents.
+     *
+     * @param file the file, or null if none was requested
+     */
     public static void tryOut(Path file) {
         if (file == null) {
             return;
@@ -40,11 +47,11 @@ public final class ResultFile {
     }
 
     /**
-     * Writes the file and says where it is, or why it is not there.
+     * Writes the file, then prints its location or the reason why it could not be written.
      *
-     * @param what {@code The report}
-     * @param file null: none is wanted
-     * @return false if it could not be written
+     * @param description the subject of the printed sentence, such as {@code The report}
+     * @param file the file, or null if none was requested
+     * @return false if the file could not be written
      */
     public static boolean write(Shell shell, String what, Path file, Content content) {
         if (file == null) {

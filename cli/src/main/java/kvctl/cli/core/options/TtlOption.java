@@ -6,7 +6,7 @@ import kvctl.protocol.Limits;
 import kvctl.text.UserException;
 import picocli.CommandLine.Option;
 
-/** The option that gives a key an end. */
+/** The {@code --ttl} option, which sets a key's time to live. */
 public final class TtlOption {
     @Option(
             names = "--ttl",
@@ -15,7 +15,7 @@ public final class TtlOption {
                     "Let the key end after this time, such as 500ms, 30s, 2h or 7d. Without it, the key has no end.")
     private String text;
 
-    /** The time to live in ms; 0: the key has no end. */
+    /** Returns the TTL in milliseconds, or 0 if the key should not expire. */
     public long ms(Shell shell) {
         if (text == null) {
             return 0;
@@ -25,9 +25,9 @@ public final class TtlOption {
     }
 
     /**
-     * Reads a time to live, which may be far longer than any wait of a command.
+     * Parses a TTL, which may be much longer than the limit for a command's timeouts.
      *
-     * @throws UserException (usage) if no key can live for that time
+     * @throws UserException with the usage exit code, if the text is not a valid TTL
      */
     public static long parseMs(String text) {
         long ms = DurationText.parseSecondsMs(text.trim());

@@ -10,7 +10,10 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import kvctl.protocol.SymbolicLinks;
 
-/** A file that gets its name when it is whole, so that an older one stays there until then. Only its owner may read it. */
+/**
+ * Replaces a file atomically. The data is written to a temporary file that is renamed on {@link #commit}, so an
+ * existing file stays intact until then. The new file is readable only by its owner.
+ */
 public final class AtomicOutputStream extends OutputStream {
     private final OutputStream out;
     private final Path file;
@@ -61,7 +64,7 @@ public final class AtomicOutputStream extends OutputStream {
         out.flush();
     }
 
-    /** That was all: makes the file durable under its name. */
+    /** Completes the file: syncs the data to disk and renames the temporary file to its final name. */
     public void end() throws IOException {
         flush();
         if (channel != null) {
@@ -70,7 +73,7 @@ public final class AtomicOutputStream extends OutputStream {
         }
     }
 
-    /** Deletes what has no end. */
+    /** Closes the stream and deletes the temporary file if it was not committed. */
     @Override
     public void close() throws IOException {
         out.close();

@@ -1,24 +1,26 @@
 package kvctl.cli.core.output;
 
-/** The few colours in use. A colour never carries a meaning alone. */
+/**
+ * The ANSI colours and text styles that the CLI uses. Colour is never the only way in which information is conveyed.
+ */
 public enum Color {
-    /** No colour. */
+    /** Unstyled text. */
     PLAIN(""),
-    /** Headings and names. */
+    /** Bold text, for headings and names. */
     BOLD("1"),
-    /** What may be overlooked. */
+    /** Dimmed text, for secondary information. */
     DIM("2"),
-    /** Failed, down. */
+    /** Red, for failures and nodes that are down. */
     RED("31"),
-    /** Up, leading. */
+    /** Green, for nodes that are up and for leaders. */
     GREEN("32"),
-    /** Warnings, faults. */
+    /** Yellow, for warnings and faults. */
     YELLOW("33"),
-    /** Words to type. */
+    /** Cyan, for commands that the user can type. */
     CYAN("36"),
-    /** One more, to tell groups apart. */
+    /** Magenta, an additional colour for distinguishing groups. */
     MAGENTA("35"),
-    /** And another. */
+    /** Blue, an additional colour for distinguishing groups. */
     BLUE("34");
 
     private final String code;

@@ -6,30 +6,33 @@ import kvctl.text.Bytes;
 import kvctl.text.Durations;
 
 /**
- * One column of a result.
+ * Describes one column of a command's result.
  *
- * @param name as in JSON and in the header row of csv and tsv; frozen once released
- * @param heading as in tables
- * @param kind what stands in it
- * @param ifRoom tables leave it out on terminals that are too narrow for all
+ * @param name the JSON field name and the CSV and TSV header; it must not change once released
+ * @param heading the heading in tables
+ * @param kind the type of the column's values
+ * @param isOptional whether tables omit the column when the terminal is too narrow for all columns
  */
 public record Column(String name, String heading, Kind kind, boolean ifRoom) {
-    /** The time until a key ends. JSON has the field only for keys with an end, so all others keep their released form. */
+    /**
+     * The column for the time until a key expires. JSON includes the field only for keys that have a TTL, so the
+     * released format of all other keys is unchanged.
+     */
     public static final Column TTL = ms("ttl_ms", "TTL");
 
-    /** What a column holds, and so how it is shown. */
+    /** The type of a column's values, which determines how they are displayed. */
     public enum Kind {
-        /** Text. */
+        /** A string. */
         TEXT,
-        /** A whole number. */
+        /** An integer. */
         NUMBER,
-        /** A key or a value: {@code byte[]}. */
+        /** A key or value, given as {@code byte[]}. */
         BYTES,
-        /** A number of bytes; tables show KiB and MiB. */
+        /** A size in bytes, which tables display in units such as KiB and MiB. */
         SIZE,
-        /** A number of milliseconds; tables show seconds and minutes. */
+        /** A duration in milliseconds, which tables display in units such as seconds and minutes. */
         MS,
-        /** True or false. */
+        /** A boolean. */
         FLAG
     }
 
@@ -53,27 +56,30 @@ public record Column(String name, String heading, Kind kind, boolean ifRoom) {
         return new Column(name, heading(name), Kind.FLAG);
     }
 
-    /** @param name ends with {@code _bytes} */
+    /** Creates a column of sizes in bytes. Its name must end with {@code _bytes}. */
     public static Column size(String name, String heading) {
         return new Column(name, heading, Kind.SIZE);
     }
 
-    /** @param name ends with {@code _ms} */
+    /** Creates a column of durations in milliseconds. Its name must end with {@code _ms}. */
     public static Column ms(String name, String heading) {
         return new Column(name, heading, Kind.MS);
     }
 
-    /** The same under another heading. */
+    /** Returns a copy of this column with a different table heading. */
     public Column as(String newHeading) {
         return new Column(name, newHeading, kind, ifRoom);
     }
 
-    /** The same, but the first to go where there is little room. */
+    /** Returns a copy of this column that tables omit when the terminal is too narrow. */
     public Column onlyIfRoom() {
         return new Column(name, heading, kind, true);
     }
 
-    /** The cell of {@link #TTL}. @param ms 0: the key has no end */
+    /**
+     * Returns the cell value for the {@link #TTL} column: null if {@code ms} is 0, which means that the key does not
+     * expire.
+     */
     public static Long ttl(long ms) {
         return ms == 0 ? null : ms;
     }
@@ -86,7 +92,7 @@ public record Column(String name, String heading, Kind kind, boolean ifRoom) {
         return name.toUpperCase(Locale.ROOT).replace('_', ' ');
     }
 
-    /** A cell of a table. */
+    /** Formats a value of this column for display in a table. */
     String shown(Object cell) {
         if (cell == null) {
             return "";

@@ -5,11 +5,14 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 
-/** Asks a human before something is lost. */
+/** Asks the user to confirm a destructive operation. */
 public final class ConfirmPrompt {
     private ConfirmPrompt() {}
 
-    /** Whether the answer is yes; no at once if nobody is there to answer. */
+    /**
+     * Asks the question and returns whether the user typed {@code yes}. Returns false immediately if the console is not
+     * interactive.
+     */
     public static boolean yes(Console console, String question) {
         if (!console.interactive()) {
             return false;
@@ -28,7 +31,7 @@ public final class ConfirmPrompt {
         }
     }
 
-    /** The next line that is typed; null if no more comes. */
+    /** Reads one line from standard input, or returns null at the end of the input. */
     public static String line(Console console) throws IOException {
         ByteArrayOutputStream line = new ByteArrayOutputStream();
         int c = console.in().read();

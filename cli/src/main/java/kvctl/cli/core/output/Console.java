@@ -18,20 +18,26 @@ import kvctl.text.UserException;
 import org.jline.terminal.Terminal;
 
 /**
- * The streams of a command. Standard output holds the result and nothing else; notes, progress, timing and errors go to
- * standard error. Text is UTF-8 whatever the locale says. One thread at a time.
+ * The standard streams of a command. Standard output carries only the result; notices, progress, timing and errors go
+ * to standard error. Text is always encoded as UTF-8, regardless of the locale. Not thread-safe.
  */
 public final class Console {
     private static final int USUAL_WIDTH = 80;
 
-    /** Standard output has no reader any more ({@code scan | head}): the command ends quietly. */
+    /**
+     * Thrown when the reader of standard output has exited, as in {@code scan | head}. The command then stops without
+     * an error.
+     */
     public static final class Closed extends RuntimeException {
         Closed(IOException cause) {
             super(cause);
         }
     }
 
-    /** Its reader may leave at any time. */
+    /**
+     * An output stream to a pipe whose reader may exit at any time. It reports a broken pipe as
+     * {@link BrokenPipeException}.
+     */
     public static final class Pipe extends FilterOutputStream {
         public Pipe(OutputStream to) {
             super(to);
@@ -48,7 +54,8 @@ public final class Console {
                 out.write(bytes, offset, length);
             } catch (IOException e) {
                 if (String.valueOf(e.getMessage()).contains("temporarily unavailable")) {
-                    throw e; // Full, and another process has made it so that nobody waits: the reader is there.
+                    // EAGAIN is not a broken pipe: the pipe is full, and another process has made it non-blocking.
+                    throw e;
                 }
                 throw new Closed(e);
             }
@@ -79,7 +86,7 @@ public final class Console {
     private Terminal terminal;
     private String implied = "";
 
-    /** Which of the three streams are terminals. */
+    /** Indicates which of standard input, output and error are terminals. */
     public record Terminals(boolean in, boolean out, boolean err) {
         public static final Terminals NONE = new Terminals(false, false, false);
     }
@@ -93,12 +100,15 @@ public final class Console {
         this.env = env;
     }
 
-    /** For commands that a program runs: nobody types, and what they write is caught. */
+    /**
+     * Creates a console for running commands programmatically, with empty input and with output captured in the given
+     * streams.
+     */
     public static Console caught(OutputStream out, OutputStream err, Map<String, String> env) {
         return new Console(InputStream.nullInputStream(), out, err, Terminals.NONE, env);
     }
 
-    /** The streams of the process. */
+    /** Creates a console on the standard streams of this process. */
     public static Console system() {
         Terminals terminals = Tty.detect();
         OutputStream raw = new FileOutputStream(FileDescriptor.out);
@@ -108,7 +118,7 @@ public final class Console {
             out = terminals.out() ? WindowsAnsi.out(out) : out;
             err = terminals.err() ? WindowsAnsi.err(err) : err;
         }
-        // Buffered, because FileInputStream's own readNBytes asks a pipe for its position, which a pipe has not.
+        // The stream is buffered because FileInputStream.readNBytes queries the file position, which fails on a pipe.
         InputStream in = new BufferedInputStream(new FileInputStream(FileDescriptor.in));
         Console console = new Console(in, out, err, terminals, System.getenv());
         console.isProcess = true;
@@ -135,24 +145,29 @@ public final class Console {
         return terminals.err();
     }
 
-    /** Whether a human sits there who can answer a question. */
+    /** Returns whether the user can be prompted, which requires standard input and standard error to be terminals. */
     public boolean interactive() {
         return terminals.in() && terminals.err();
     }
 
-    /** The running command behaves as with this option, since it was answered so or stands at the prompt; a script has to say it. */
+    /**
+     * Records that the running command behaves as if the option had been given, because the user confirmed a prompt or
+     * the command runs in the REPL. A recorded script must pass the option explicitly.
+     */
     public void implies(String option) {
         implied = option;
     }
 
-    /** What was implied since the last call; empty: nothing. */
+    /**
+     * Returns and clears the option recorded by {@link #setImpliedOption}, or returns an empty string if there is none.
+     */
     public String takeImplied() {
         String taken = implied;
         implied = "";
         return taken;
     }
 
-    /** Writes bytes of the result. */
+    /** Writes bytes to standard output. */
     public void write(byte[] bytes) {
         write(bytes, 0, bytes.length);
     }
@@ -163,7 +178,9 @@ public final class Console {
         }
     }
 
-    /** Writes a value as it is. Also an empty one is a line of its own if more follows. */
+    /**
+     * Writes a stored value to standard output unchanged. Even an empty value occupies a line if more output follows.
+     */
     public void value(byte[] bytes) {
         append(bytes, 0, bytes.length);
     }
@@ -182,17 +199,18 @@ public final class Console {
     }
 
     /**
-     * What could not be written: that it has no reader, or that the result is not whole, which must not be overlooked.
+     * Discards all further output after a failed write and returns the exception to throw. A broken pipe is passed on;
+     * any other failure becomes an error, because the user must notice that the result is incomplete.
      */
     private RuntimeException lost(Exception cause) {
-        out = OutputStream.nullOutputStream(); // It has told once, and the rest would only fail again.
+        out = OutputStream.nullOutputStream(); // Report the failure only once, since later writes would fail too.
         return cause instanceof Closed closed
                 ? closed
                 : new UserException(
                         ExitCode.OUTPUT, "Cannot write the output: " + cause.getMessage() + ".", null, cause);
     }
 
-    /** Writes text of the result. */
+    /** Writes text to standard output. */
     public void print(String text) {
         for (int start = 0; start < text.length(); ) {
             int end = Math.min(text.length(), start + LargeText.SLICE_BYTES);
@@ -202,7 +220,7 @@ public final class Console {
         }
     }
 
-    /** Writes one line of the result; on a terminal it is shown at once. */
+    /** Writes a line to standard output, and flushes it immediately on a terminal. */
     public void line(String text) {
         print(text + "\n");
         if (outIsTty) {
@@ -210,7 +228,7 @@ public final class Console {
         }
     }
 
-    /** Writes one line to standard error, after what stands before it on standard output. */
+    /** Writes a line to standard error. Standard output is flushed first to preserve the order. */
     public void note(String text) {
         if (midLine && outIsTty) {
             print("\n");
@@ -220,7 +238,7 @@ public final class Console {
             err.write((text + "\n").getBytes(StandardCharsets.UTF_8));
             err.flush();
         } catch (IOException e) {
-            // Standard error has no reader: there is nobody to tell.
+            // Standard error is closed, so the failure cannot be reported anywhere.
         }
     }
 
@@ -232,7 +250,7 @@ public final class Console {
         }
     }
 
-    /** A writer over standard output, for libraries that want one. */
+    /** Returns a writer for standard output, for libraries that require one. */
     PrintWriter outWriter() {
         return new PrintWriter(new OutputStreamWriter(out, StandardCharsets.UTF_8), true);
     }
@@ -241,7 +259,7 @@ public final class Console {
         return new PrintWriter(new OutputStreamWriter(err, StandardCharsets.UTF_8), true);
     }
 
-    /** Where results go, whether it is a terminal, and whether the last line there is still open. */
+    /** The destination of results: the stream, whether it is a terminal, and whether its last line is unterminated. */
     public record Target(OutputStream stream, boolean isTty, boolean midLine, boolean needsBreak) {
         public Target(OutputStream stream, boolean isTty) {
             this(stream, isTty, false, false);
@@ -253,9 +271,9 @@ public final class Console {
     }
 
     /**
-     * Sends the result elsewhere ({@code \o FILE}, {@code CMD \| less}) until {@link #restore}.
+     * Redirects results, as for {@code \o FILE} or {@code CMD \| less}, until {@link #restore} is called.
      *
-     * @return where it went before
+     * @return the previous destination
      */
     public Target redirect(Target to) {
         flush();
@@ -264,7 +282,10 @@ public final class Console {
         return before;
     }
 
-    /** As {@link #redirect}, but what is not yet written is dropped with its stream. */
+    /**
+     * Switches the destination of results like {@link #redirect}, but without flushing. Buffered output is abandoned
+     * with the current stream.
+     */
     public void restore(Target to) {
         out = to.stream();
         outIsTty = to.isTty();
@@ -273,36 +294,39 @@ public final class Console {
     }
 
     /**
-     * Called between the commands of a script. A value that was written as it is, without a line feed, gets one if more
-     * follows, so that two values do not run together.
+     * Marks the boundary between two commands of a script. If a raw value was written without a trailing line feed, one
+     * is inserted before any further output so that two values do not run together.
      */
     public void separate() {
         needsBreak = midLine && !outIsTty;
     }
 
-    /** Columns to draw in, also if it is unknown how many there are. */
+    /** Returns the terminal width in columns, or a default if the width is unknown. */
     public int columns() {
         int known = width();
         return known == 0 ? USUAL_WIDTH : known;
     }
 
-    /** Columns of the terminal; 0 if unknown. */
+    /** Returns the terminal width in columns, or 0 if it is unknown. */
     public int width() {
         return width > 0 ? width : number("COLUMNS");
     }
 
-    /** Lines of the terminal; 0 if unknown. */
+    /** Returns the terminal height in lines, or 0 if it is unknown. */
     public int height() {
         return height > 0 ? height : number("LINES");
     }
 
-    /** The REPL knows the size of its terminal. */
+    /** Sets the terminal size. Called by the REPL, which gets the size from its terminal. */
     public void size(int columns, int lines) {
         width = columns;
         height = lines;
     }
 
-    /** The prompt's hold of the terminal; null outside of it. Two of them would take each other's keys. */
+    /**
+     * Returns the REPL's JLine terminal, or null outside the REPL. Commands must reuse it, because two terminal
+     * instances would compete for keystrokes.
+     */
     public Terminal terminal() {
         return terminal;
     }
@@ -318,17 +342,17 @@ public final class Console {
                 : 0;
     }
 
-    /** Whether these streams are the process's own, so that a child process may inherit them. */
+    /** Returns whether this console uses the process's standard streams, so that a child process can inherit them. */
     public boolean mayFork() {
         return isProcess;
     }
 
-    /** Whether the process is there for these commands alone, so that its signals are theirs. */
+    /** Returns whether the process exists only to run this console's commands, so that they may handle its signals. */
     public boolean isProcess() {
         return isProcess;
     }
 
-    /** {@code --color}: auto, always or never. */
+    /** Sets the {@code --color} mode: {@code auto}, {@code always} or {@code never}. */
     public void color(String choice) {
         color = choice;
     }
@@ -341,7 +365,10 @@ public final class Console {
         return colors(terminals.err());
     }
 
-    /** Precedence: --color, NO_COLOR, CLICOLOR_FORCE and FORCE_COLOR, CLICOLOR=0, TERM=dumb, terminal or not. */
+    /**
+     * Decides whether to use colour on a stream. The order of precedence is {@code --color}, NO_COLOR, CLICOLOR_FORCE
+     * and FORCE_COLOR, CLICOLOR=0, TERM=dumb, and finally whether the stream is a terminal.
+     */
     private boolean colors(boolean isTty) {
         if (color.equals("always") || color.equals("never")) {
             return color.equals("always");
@@ -360,12 +387,12 @@ public final class Console {
         return !value.isEmpty() && !value.equals("0");
     }
 
-    /** Text for standard output in a colour, or as it is if colours are off. */
+    /** Returns the text coloured for standard output, or unchanged if colour is disabled. */
     public String paint(Color ink, String text) {
         return colorsOut() ? ink.on(text) : text;
     }
 
-    /** Text for standard error in a colour, or as it is if colours are off. */
+    /** Returns the text coloured for standard error, or unchanged if colour is disabled. */
     public String paintErr(Color ink, String text) {
         return colorsErr() ? ink.on(text) : text;
     }

@@ -1,23 +1,23 @@
 package kvctl.cli.core.output;
 
-/** How results are written ({@code -o}). */
+/** The output format of results, selected with {@code -o}. */
 public enum Format {
-    /** A table on a terminal, TSV otherwise. */
+    /** A table if standard output is a terminal, and TSV otherwise. */
     AUTO,
-    /** Aligned columns for humans. */
+    /** A human-readable table with aligned columns. */
     TABLE,
-    /** One document. */
+    /** A single JSON document. */
     JSON,
-    /** One document per row. */
+    /** Newline-delimited JSON, with one document per row. */
     NDJSON,
-    /** RFC 4180, with a header row. */
+    /** Comma-separated values as defined in RFC 4180, with a header row. */
     CSV,
-    /** Tab separated, with a header row and backslash escapes. */
+    /** Tab-separated values, with a header row and backslash escapes. */
     TSV,
-    /** The bytes themselves. */
+    /** The unmodified bytes of a value. */
     RAW;
 
-    /** The word that a user types. */
+    /** Returns the name of this format as it is typed on the command line. */
     public String word() {
         return name().toLowerCase(java.util.Locale.ROOT);
     }

@@ -3,18 +3,26 @@ package kvctl.cli.core.output;
 import java.nio.charset.StandardCharsets;
 import kvctl.text.Bytes;
 
-/** Writes one JSON value. Small on purpose: a one-shot get should not load a JSON library to print a line. */
+/**
+ * A minimal JSON writer. It exists so that a one-shot {@code get} does not have to load a JSON library to print one
+ * line.
+ */
 public final class Json {
-    /** Many programs have no integers, and round what is above: jq, JavaScript, spreadsheets. */
+    /**
+     * The largest integer that jq, JavaScript and spreadsheets read exactly. They use doubles and round larger values.
+     */
     private static final long EXACT_MOST = 1L << 53;
 
     private final StringBuilder text = new StringBuilder();
     private boolean comma;
 
-    /** Of the field whose value is next; null in an array. */
+    /** The name of the field whose value is written next, or null inside an array. */
     private String field;
 
-    /** Receives the text so far whenever a long string has made it large; null: all text stays in memory. */
+    /**
+     * The console to which the buffered text is flushed when a long string makes it large, or null to keep all text in
+     * memory.
+     */
     private final Console overflow;
 
     public Json() {
@@ -25,7 +33,7 @@ public final class Json {
         this.overflow = overflow;
     }
 
-    /** Begins an object or an array. */
+    /** Starts an object or an array. */
     public Json open(char bracket) {
         separate();
         text.append(bracket);
@@ -48,7 +56,7 @@ public final class Json {
         return this;
     }
 
-    /** A string, or null. */
+    /** Writes a string value, or {@code null}. */
     public Json text(String value) {
         separate();
         if (value == null) {
@@ -60,18 +68,24 @@ public final class Json {
         return this;
     }
 
-    /** A number; one that readers would round has its text beside it, as {@code NAME_text}. */
+    /**
+     * Writes an integer. If it is large enough for readers to round it, it is also written as a string in the field
+     * {@code NAME_text}.
+     */
     public Json number(long value) {
         return value > EXACT_MOST || value < -EXACT_MOST ? id(value) : literal(Long.toString(value));
     }
 
-    /** A number that is a name: its text is beside it however large it is, so that readers can count on it. */
+    /**
+     * Writes a numeric identifier. It is also written as a string in the field {@code NAME_text} regardless of its
+     * size, so that readers can rely on that field.
+     */
     public Json id(long value) {
         literal(Long.toString(value));
         return field == null ? this : name(field + "_text").text(Long.toString(value));
     }
 
-    /** A number with at most three digits behind the point. */
+    /** Writes a number rounded to three decimal places. */
     public Json number(double value) {
         return literal(Double.isFinite(value) ? Double.toString(Math.round(value * 1000) / 1000.0) : "null");
     }
@@ -80,7 +94,9 @@ public final class Json {
         return literal(value ? "true" : "false");
     }
 
-    /** Bytes: {@code "name":"text"} if they are UTF-8, else {@code "name_base64":"..."}. */
+    /**
+     * Writes a byte array as {@code "name":"text"} if it is valid UTF-8, and as {@code "name_base64":"..."} otherwise.
+     */
     public Json bytes(String name, byte[] value) {
         String utf8 = Bytes.utf8OrNull(value);
         if (utf8 != null) {
@@ -127,14 +143,14 @@ public final class Json {
         text.append('"');
     }
 
-    /** What was written since the last call; the value goes on behind it. */
+    /** Returns and clears the buffered text. Subsequent calls continue the same JSON value. */
     String take() {
         String taken = text.toString();
         text.setLength(0);
         return taken;
     }
 
-    /** Begins the next value of a sequence that no comma separates. */
+    /** Starts a new top-level value, which is not preceded by a comma. */
     void restart() {
         comma = false;
     }

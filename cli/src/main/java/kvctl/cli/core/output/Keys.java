@@ -6,11 +6,15 @@ import kvctl.protocol.Limits;
 import kvctl.text.Bytes;
 import kvctl.text.UserException;
 
-/** Keys as users type them. */
+/** Converts between keys and their text form in commands and messages. */
 public final class Keys {
     private Keys() {}
 
-    /** The key's bytes. @throws UserException if no key may look like that */
+    /**
+     * Converts a command-line argument to the bytes of a key.
+     *
+     * @throws UserException if the argument is not a valid key
+     */
     public static byte[] of(String word) {
         byte[] key = Bytes.of(word);
         String problem = Limits.keyProblem(key);
@@ -20,13 +24,13 @@ public final class Keys {
         return key;
     }
 
-    /** A key for messages: quoted, safe on a terminal, not endless. */
+    /** Formats a key for a message: quoted, escaped for the terminal, and truncated if it is long. */
     public static String name(byte[] key) {
         String shown = Bytes.shown(LargeText.firstSlice(key), false);
         return "'" + (shown.length() > 60 ? shown.substring(0, 57) + "..." : shown) + "'";
     }
 
-    /** A key for a command that the user may copy, into a shell or a prompt. */
+    /** Quotes a key for a suggested command that the user can paste into a system shell or the REPL. */
     public static String word(byte[] key) {
         String text = Bytes.text(key);
         String quoted = Words.quoted(text);
@@ -34,8 +38,8 @@ public final class Keys {
     }
 
     /**
-     * What may be wrong with a key that is not there: something unseen is in it, or it is taken for a pattern. Null if
-     * nothing seems to be.
+     * Returns a hint about why a key may not have been found: it contains an invisible character, or it looks like a
+     * glob pattern. Returns null if the key looks normal.
      */
     public static String oddity(byte[] key) {
         String text = Bytes.text(key);
@@ -52,7 +56,7 @@ public final class Keys {
                 + (plain.isEmpty() ? "lists all" : word(prefix) + " lists all that begin with " + name(prefix));
     }
 
-    /** What stands before the first {@code *} or {@code ?}; null if there is none. */
+    /** Returns the text before the first {@code *} or {@code ?}, or null if the key contains neither. */
     public static String beforePattern(String key) {
         for (int i = 0; i < key.length(); i++) {
             if (key.charAt(i) == '*' || key.charAt(i) == '?') {

@@ -1,22 +1,22 @@
 package kvctl.cli.core.output;
 
 /**
- * How results are shown.
+ * The options that control how results are displayed.
  *
- * @param header csv and tsv begin with the columns' names
- * @param vertical tables show one line per cell
- * @param color auto, always or never
- * @param quiet results and errors only
- * @param debug errors with their stack traces
+ * @param header whether CSV and TSV output starts with a row of column names
+ * @param vertical whether tables show one line per cell
+ * @param color {@code auto}, {@code always} or {@code never}
+ * @param quiet whether only results and errors are printed
+ * @param debug whether errors are printed with their stack traces
  */
 public record Output(
         Format format, boolean header, boolean vertical, String color, boolean pager, boolean quiet, boolean debug) {
-    /** The same in another format. */
+    /** Returns a copy of these options with a different format. */
     public Output in(Format other) {
         return new Output(other, header, vertical, color, pager, quiet, debug);
     }
 
-    /** The same with tables of one line per cell, or without. */
+    /** Returns a copy of these options with vertical tables (one line per cell) enabled or disabled. */
     public Output vertical(boolean on) {
         return new Output(format, header, on, color, pager, quiet, debug);
     }

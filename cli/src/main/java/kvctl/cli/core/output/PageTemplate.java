@@ -8,15 +8,15 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * An HTML page with places to fill in: <code>{{title}}</code>. All pages have the same look and the same words for
- * times, and need no network and no other file.
+ * A template for an HTML report, with placeholders such as <code>{{title}}</code>. All reports share one style sheet
+ * and one script for formatting times. They are self-contained and need neither the network nor other files.
  *
- * @param text with <code>{{style}}</code> and <code>{{script}}</code> filled in
+ * @param text the template, with <code>{{style}}</code> and <code>{{script}}</code> already substituted
  */
 public record PageTemplate(String text) {
     private static final Pattern PLACE = Pattern.compile("\\{\\{(\\w+)}}");
 
-    /** The template that lies beside a class. */
+    /** Loads a template from a resource in the package of the given class. */
     public static PageTemplate of(Class<?> neighbour, String name) throws IOException {
         Map<String, String> shared =
                 Map.of("style", read(PageTemplate.class, "page.css"), "script", read(PageTemplate.class, "page.js"));
@@ -30,7 +30,10 @@ public record PageTemplate(String text) {
         }
     }
 
-    /** The page, with a part for each place. Nothing that is filled in is taken for a place. */
+    /**
+     * Renders the page by substituting a value for each placeholder. The substituted values are not scanned for further
+     * placeholders.
+     */
     public String filled(Map<String, String> parts) {
         return PLACE.matcher(text).replaceAll(place -> Matcher.quoteReplacement(parts.get(place.group(1))));
     }

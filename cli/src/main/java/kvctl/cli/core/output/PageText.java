@@ -6,15 +6,15 @@ import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 import java.util.Locale;
 
-/** Words of a page: keys, values, times and counts as people can read them. Stateless. */
+/** Formats and escapes keys, values, durations and counts for HTML reports. Stateless. */
 public final class PageText {
     private PageText() {}
 
     /**
-     * A key or value: as UTF-8 if it is, without anything that could act instead of being seen (control characters,
-     * marks that turn the direction of writing, broken surrogates), and without its middle if it is long.
+     * Formats a key or value for display. The text is decoded as UTF-8 if possible, non-printing characters (control
+     * characters, bidirectional marks and unpaired surrogates) are escaped, and the middle of a long text is omitted.
      *
-     * @param charsMax at least 40
+     * @param maxChars the length above which the text is abbreviated; at least 40
      */
     public static String shown(String recorded, int charsMax) {
         String text = utf8(recorded);
@@ -22,12 +22,15 @@ public final class PageText {
             return visible(text);
         }
         int head = charsMax / 3;
-        int tail = charsMax - head - 30; // The end tells more: that is where appends go.
+        int tail = charsMax - head - 30; // Keep more of the tail, because appends change the end of a value.
         String left = String.format(Locale.ROOT, "…[%,d characters in all]…", text.length());
         return visible(text.substring(0, head)) + left + visible(text.substring(text.length() - tail));
     }
 
-    /** Bytes are recorded as ISO-8859-1; foreign histories have texts. */
+    /**
+     * Decodes a recorded string as UTF-8 if possible. kvctl records bytes as ISO-8859-1, whereas histories from other
+     * tools already contain text.
+     */
     private static String utf8(String recorded) {
         if (recorded.chars().anyMatch(c -> c > 0xff)) {
             return recorded;
@@ -69,7 +72,7 @@ public final class PageText {
         };
     }
 
-    /** Safe between tags and in quoted attributes. */
+    /** Escapes text for use in HTML element content and in quoted attributes. */
     public static String html(String text) {
         StringBuilder out = new StringBuilder(text.length());
         for (int i = 0; i < text.length(); i++) {
@@ -86,7 +89,7 @@ public final class PageText {
         return out.toString();
     }
 
-    /** JSON as pure ASCII, in which nothing can end the element that it stands in. */
+    /** Returns the JSON as pure ASCII, escaped so that it cannot close the HTML element in which it is embedded. */
     public static String data(Json json) {
         String text = json.toString();
         StringBuilder out = null;
@@ -105,7 +108,7 @@ public final class PageText {
         return out == null ? text : out.toString();
     }
 
-    /** A length of time in the unit that suits it. */
+    /** Formats a duration in nanoseconds, using the most suitable unit. */
     public static String time(long ns) {
         double size = Math.abs((double) ns);
         if (size >= 1e9) {
@@ -117,7 +120,7 @@ public final class PageText {
         return size >= 1e3 ? String.format(Locale.ROOT, "%.1f µs", ns / 1e3) : ns + " ns";
     }
 
-    /** {@code 1 operation}, {@code 2,000 operations}. */
+    /** Formats a count with a singular or plural noun, such as {@code 1 operation} or {@code 2,000 operations}. */
     public static String count(long count, String one) {
         return String.format(Locale.ROOT, "%,d %s%s", count, one, count == 1 ? "" : "s");
     }

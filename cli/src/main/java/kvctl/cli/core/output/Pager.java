@@ -10,7 +10,10 @@ final class Pager {
 
     private Pager() {}
 
-    /** Shows it if a human sits there, a pager is set ($KVCTL_PAGER, $PAGER) and the text is longer than the screen. */
+    /**
+     * Shows the text in a pager if the session is interactive, a pager is configured ($KVCTL_PAGER or $PAGER) and the
+     * text is longer than the screen. Returns whether the pager was used.
+     */
     static boolean show(Console console, String text) {
         String command = console.env().getOrDefault("KVCTL_PAGER", console.env().getOrDefault("PAGER", ""));
         long lines = text.chars().filter(c -> c == '\n').count();
@@ -30,7 +33,7 @@ final class Pager {
             try (OutputStream to = pager.getOutputStream()) {
                 to.write(Bytes.of(text));
             } catch (IOException e) {
-                // The user left the pager before the end.
+                // The user quit the pager before reading all of the text.
             }
             pager.waitFor();
             return true;

@@ -10,8 +10,8 @@ import kvctl.text.Bytes;
 import kvctl.text.UserException;
 
 /**
- * Writes a result of rows and columns in the format that the user chose. Rows are written as they come; only a table
- * waits, for its widths, and at most for {@value #TABLE_PAGE} rows.
+ * Writes a tabular result in the output format that the user selected. Rows are streamed, except that a table buffers
+ * up to {@value #TABLE_PAGE_ROWS} rows to compute its column widths.
  */
 public final class Rows implements AutoCloseable {
     static final int TABLE_PAGE = 500;
@@ -40,19 +40,25 @@ public final class Rows implements AutoCloseable {
         this.table = format == Format.TABLE ? new Table(console, columns, output.vertical()) : null;
     }
 
-    /** @param kind names the result; JSON carries {@code kvctl/<kind>/1} */
+    /**
+     * Creates a writer for a result with any number of rows.
+     *
+     * @param kind the name of the result, which appears in the JSON schema name {@code kvctl/<kind>/1}
+     */
     public static Rows many(Console console, Output output, String kind, Column... columns) {
         return new Rows(console, output, kind, false, List.of(columns));
     }
 
-    /** Drops what is written. */
+    /** Returns a writer that discards all rows. */
     public static Rows nowhere() {
         OutputStream nobody = OutputStream.nullOutputStream();
         Output output = new Output(Format.TSV, false, false, "never", false, true, false);
         return one(Console.caught(nobody, nobody, Map.of()), output, "nothing");
     }
 
-    /** For a result of exactly one row, whose columns stand at the top of the JSON document. */
+    /**
+     * Creates a writer for a result with exactly one row. In JSON, its columns are top-level fields of the document.
+     */
     public static Rows one(Console console, Output output, String kind, Column... columns) {
         return new Rows(console, output, kind, true, List.of(columns));
     }
@@ -69,13 +75,17 @@ public final class Rows implements AutoCloseable {
     }
 
     /**
-     * Writes one row; cells in the order of the columns, null where there is nothing, lists and maps to numbers too.
+     * Writes one row, with the cells in column order. A cell may also be null (no value), a list, or a map with numeric
+     * values.
      */
     public void row(Object... cells) {
         row(List.of(), cells);
     }
 
-    /** As above; inks colour the cells of a table, null or absent for none. */
+    /**
+     * Writes one row with a colour for each cell, which only tables use. A null or missing colour leaves the cell
+     * uncoloured.
+     */
     public void row(List<Color> inks, Object... cells) {
         begin();
         switch (format) {
@@ -189,7 +199,10 @@ public final class Rows implements AutoCloseable {
         line.setLength(0);
     }
 
-    /** RFC 4180; bytes that are not UTF-8, and those that would be taken for it, as {@code base64:...}. */
+    /**
+     * Formats a CSV cell according to RFC 4180. Bytes are written as {@code base64:...} if they are not valid UTF-8 or
+     * if they themselves start with that prefix.
+     */
     private static String csv(Object cell) {
         String text;
         if (cell instanceof byte[] bytes) {
@@ -201,7 +214,8 @@ public final class Rows implements AutoCloseable {
             text = plain(cell);
         }
         if (CsvFormulas.needsEscape(text)) {
-            // Always quoted: this is how import tells an escape from an apostrophe that is data.
+            // Always quote an escaped formula: the quotes let import distinguish the escape from an apostrophe in the
+            // data.
             return "\"'" + text.replace("\"", "\"\"") + '"';
         }
         boolean quote = text.chars().anyMatch(c -> c == ',' || c == '"' || c == '\n' || c == '\r')
@@ -210,9 +224,10 @@ public final class Rows implements AutoCloseable {
     }
 
     /**
-     * Backslash, tab, line feed and carriage return are escaped, bytes that are not UTF-8 are {@code \xHH}: reversible.
+     * Formats a TSV cell with reversible escapes. Backslash, tab, line feed and carriage return are escaped, and bytes
+     * that are not valid UTF-8 become {@code \xHH}.
      *
-     * @param isShown on a terminal, which would obey other control characters
+     * @param isTerminal whether to also escape all other control characters, which a terminal would interpret
      */
     private static String tsv(Object cell, boolean isShown) {
         String text = cell instanceof byte[] bytes ? Bytes.text(bytes) : plain(cell);
@@ -249,7 +264,7 @@ public final class Rows implements AutoCloseable {
         return cell == null ? "" : cell.toString();
     }
 
-    /** Names and numbers in one cell. */
+    /** Formats a map as a single cell of space-separated {@code name=number} pairs. */
     static String map(Map<?, ?> map) {
         return String.join(
                 " ",
@@ -259,9 +274,9 @@ public final class Rows implements AutoCloseable {
     }
 
     /**
-     * Adds a field to the end of a JSON document; other formats have no place for it.
+     * Adds a field after the rows of a JSON document. Other formats ignore the field.
      *
-     * @param value a number, a flag, bytes or text
+     * @param value a number, a boolean, a byte array or a string
      */
     public void after(String name, Object value) {
         if (format != Format.JSON) {
@@ -287,14 +302,17 @@ public final class Rows implements AutoCloseable {
         ended = true;
     }
 
-    /** Nothing more comes, and something is missing: shows the rows of a table that are there, and gives a document no end. */
+    /**
+     * Aborts an incomplete result. A table prints the rows that it has buffered, and a JSON document is left
+     * unterminated.
+     */
     public void breakOff() {
         if (format == Format.TABLE) {
             table.finish(false);
         }
     }
 
-    /** Writes what is left. */
+    /** Writes any buffered rows, terminates the document and flushes the console. */
     @Override
     public void close() {
         end();

@@ -1,5 +1,5 @@
 /**
- * What users see: results in every format ({@code Rows}), tables, JSON, pages, colours; keys and durations as they are
- * written and read; errors with their exit codes.
+ * Formats what users see: results in every output format ({@code RowWriter}), tables, JSON, HTML reports and colours.
+ * It also covers the text form of keys and durations, and the streams on which errors are reported.
  */
 package kvctl.cli.core.output;
