@@ -14,19 +14,20 @@ import kvctl.protocol.ProtocolException;
 import kvctl.protocol.ShardMap;
 
 /**
- * What has become of nodes and replicas since the cluster began; a value. What the topology says holds for all others.
+ * The desired set of nodes and replicas, stored as an immutable record of the changes since the cluster was created.
+ * The topology applies to every node and group that is not listed here.
  *
- * @param replicas of the groups whose members have ever changed, by group id
- * @param added nodes that came later, by id
- * @param removed ids of nodes that are gone for good; never used again (HAZARDS M6)
- * @param incarnations of nodes that lost their disk and were let in again (HAZARDS D11)
+ * @param assignments the replica assignment of each group whose membership has ever changed, by group id
+ * @param addedNodes the nodes that were added later, by id
+ * @param removedNodeIds the ids of permanently removed nodes, which are never reused (HAZARDS M6)
+ * @param incarnations the current disk incarnation of each node that lost its disk and was readmitted (HAZARDS D11)
  */
 public record DesiredMembership(
         SortedMap<Integer, Replicas> replicas,
         SortedMap<Integer, ShardMap.Node> added,
         SortedSet<Integer> removed,
         SortedMap<Integer, Long> incarnations) {
-    /** As it began. */
+    /** The membership of a new cluster, which has no changes from the topology. */
     public static final DesiredMembership FIRST =
             new DesiredMembership(new TreeMap<>(), new TreeMap<>(), new TreeSet<>(), new TreeMap<>());
 
@@ -37,7 +38,7 @@ public record DesiredMembership(
         incarnations = Collections.unmodifiableSortedMap(incarnations);
     }
 
-    /** Groups whose members change. */
+    /** Returns the number of groups with a membership change in progress. */
     int changing() {
         return (int) replicas.values().stream().filter(each -> !each.isDone()).count();
     }
@@ -46,13 +47,21 @@ public record DesiredMembership(
         return changing() == 0;
     }
 
-    /** @param group of the newest map */
+    /**
+     * Returns the replica assignment of a group.
+     *
+     * @param group a group of the latest shard map
+     */
     public Replicas of(ShardMap.Group group) {
         Replicas changed = replicas.get(group.groupId());
         return changed == null ? Replicas.of(group.nodeIds()) : changed;
     }
 
-    /** @param first nodes that began the cluster */
+    /**
+     * Returns the current nodes of the cluster.
+     *
+     * @param initialNodes the nodes with which the cluster was created
+     */
     List<ShardMap.Node> nodes(List<ShardMap.Node> first) {
         List<ShardMap.Node> all = new ArrayList<>(first);
         all.addAll(added.values());
@@ -60,7 +69,7 @@ public record DesiredMembership(
         return all;
     }
 
-    /** The group, as the newest map has it, goes to these nodes. */
+    /** Returns a copy in which a group of the latest shard map is assigned to the given nodes. */
     DesiredMembership with(ShardMap.Group group, List<Integer> nodeIds, long index) {
         return with(group.groupId(), of(group).on(nodeIds, index));
     }
@@ -71,13 +80,16 @@ public record DesiredMembership(
         return new DesiredMembership(all, added, removed, incarnations);
     }
 
-    /** The group's members are as asked for by that entry; nothing changes if another one came since. */
+    /**
+     * Returns a copy in which the group's membership change from log index {@code requestIndex} is marked complete.
+     * Returns this instance if a later change has superseded that one.
+     */
     DesiredMembership done(int groupId, long since) {
         Replicas asked = replicas.get(groupId);
         return asked == null || asked.since() != since || asked.isDone() ? this : with(groupId, asked.done());
     }
 
-    /** Without groups that are gone. */
+    /** Returns a copy that retains the assignments of only the given groups. */
     DesiredMembership only(Set<Integer> groupIds) {
         SortedMap<Integer, Replicas> all = new TreeMap<>(replicas);
         all.keySet().retainAll(groupIds);
@@ -96,7 +108,10 @@ public record DesiredMembership(
         return new DesiredMembership(replicas, added, all, incarnations);
     }
 
-    /** A node that lost its disk is let in with an empty one: in each of the groups another replica takes its place. */
+    /**
+     * Returns a copy that readmits a node with an empty disk. In each group of that node, a replica with a new id
+     * replaces the lost one.
+     */
     DesiredMembership readmitting(int nodeId, long incarnation, List<ShardMap.Group> groups, long index) {
         SortedMap<Integer, Replicas> all = new TreeMap<>(replicas);
         for (ShardMap.Group group : groups) {
@@ -109,7 +124,10 @@ public record DesiredMembership(
         return new DesiredMembership(all, added, removed, known);
     }
 
-    /** Nothing at all for one that is as it began: who knows no rosters can read on. */
+    /**
+     * Encodes this membership. The initial membership is encoded as zero bytes, so that releases without membership
+     * changes can still read the enclosing data.
+     */
     public void write(BytesWriter out) {
         if (equals(FIRST)) {
             return;
@@ -135,7 +153,7 @@ public record DesiredMembership(
         });
     }
 
-    /** Reads to the end. */
+    /** Decodes a membership from all remaining bytes of the reader. */
     public static DesiredMembership read(BytesReader in) throws ProtocolException {
         if (in.remaining() == 0) {
             return FIRST;
@@ -149,7 +167,7 @@ public record DesiredMembership(
         return new DesiredMembership(replicas, added, new TreeSet<>(removed.keySet()), incarnations);
     }
 
-    /** Reads what stands behind an id. */
+    /** Decodes the value that follows an id in an encoded map. */
     private interface Value<T> {
         T read(int id, BytesReader rest) throws ProtocolException;
     }

@@ -1,6 +1,9 @@
 package kvctl.node.controller;
 
-/** A change that can't be made, with the line for whoever asked for it. Never leaves the package. */
+/**
+ * Signals that a requested configuration change is invalid. Its message is returned to the client. The exception never
+ * propagates out of this package.
+ */
 final class InvalidChangeException extends Exception {
     private static final long serialVersionUID = 1;
 
@@ -8,14 +11,21 @@ final class InvalidChangeException extends Exception {
         super(message, null, false, false);
     }
 
-    /** @throws InvalidChangeException with the message if the condition is false */
+    /**
+     * Checks a precondition of a configuration change.
+     *
+     * @throws InvalidChangeException with the given message if the condition is false
+     */
     static void unless(boolean condition, String message) throws InvalidChangeException {
         if (!condition) {
             throw new InvalidChangeException(message);
         }
     }
 
-    /** A name as it may stand in a line: short and printable, whatever the client sent. */
+    /**
+     * Quotes a client-supplied name for use in a one-line message, truncating it to 64 code points and replacing
+     * control characters.
+     */
     static String quoted(String name) {
         StringBuilder text = new StringBuilder("'");
         name.codePoints()

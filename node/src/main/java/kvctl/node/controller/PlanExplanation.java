@@ -6,13 +6,19 @@ import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.ShardMap;
 
-/** Says in one line why no fewer moves would do. */
+/**
+ * Builds the one-line explanation of why a configuration change needs no fewer shard moves than planned. The controller
+ * stores this text in its replicated state, so it must be identical in all releases.
+ */
 final class PlanExplanation {
     private static final int NAMES_LISTED = 3;
 
     private PlanExplanation() {}
 
-    /** Empty if a change moves nothing; but a move that is no change is told as one. */
+    /**
+     * Returns the explanation for a change. It is empty if a join or leave moves no shards, whereas an explicit move
+     * that changes nothing is reported as such.
+     */
     static String line(Configuration before, Configuration after, Change change) {
         List<Configuration.Move> moves = before.movesTo(after);
         if (change instanceof Change.Move move) {
@@ -43,7 +49,10 @@ final class PlanExplanation {
                 + " can stay where they are, not more" + fewest;
     }
 
-    /** How many shards these groups have at least in any balanced configuration: as many as the others may not have. */
+    /**
+     * Returns the minimum number of shards that these groups own in any balanced configuration. That is the sum of
+     * their rounded-down shares, or what the other groups cannot take if that is more.
+     */
     private static long least(List<Configuration.Group> groups, Configuration after) {
         long shards = after.shardGroups().length;
         long weights =

@@ -8,9 +8,11 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Spreads replicas over nodes, so that none has two more than another, and as few as possible go elsewhere. A group keeps
- * its size, but for two things: it can't have more replicas than there are nodes, and one with fewer than three gets up to
- * three, since it would not survive the loss of any node. A function of its arguments.
+ * Balances replicas across nodes so that the replica counts of any two nodes differ by at most one, while moving as few
+ * replicas as possible. The result depends only on the arguments.
+ *
+ * <p>A group keeps its size, with two exceptions. It cannot have more replicas than there are nodes, and a group with
+ * fewer than three replicas grows to three where possible, because it would not survive the loss of a node.
  */
 final class ReplicaBalancer {
     private static final int ENOUGH = 3;
@@ -29,16 +31,18 @@ final class ReplicaBalancer {
     }
 
     /**
-     * @param now nodes of each group
-     * @param nodeIds that may have replicas; at least one
-     * @return the nodes of each group, in order
+     * Computes a balanced placement of replicas.
+     *
+     * @param current the node ids of each group, by group id
+     * @param nodeIds the nodes that may host replicas; must not be empty
+     * @return the sorted node ids of each group, by group id
      */
     static SortedMap<Integer, List<Integer>> over(SortedMap<Integer, List<Integer>> now, List<Integer> nodeIds) {
         ReplicaBalancer spread = new ReplicaBalancer(now, nodeIds);
         now.forEach((groupId, at) ->
                 spread.fill(spread.groups.get(groupId), Math.min(nodeIds.size(), Math.max(ENOUGH, at.size()))));
         while (spread.level()) {
-            // One replica a round has gone to the node with the fewest.
+            // Each iteration moves one replica to a less loaded node.
         }
         spread.groups.values().forEach(Collections::sort);
         return spread.groups;
@@ -55,7 +59,10 @@ final class ReplicaBalancer {
         }
     }
 
-    /** Moves one replica from a node to one that has at least two fewer; false if there is none to move. */
+    /**
+     * Moves one replica to a node that has at least two replicas fewer than the source node. Returns false if no such
+     * move is possible.
+     */
     private boolean level() {
         List<Integer> byLoad = new ArrayList<>(load.keySet());
         byLoad.sort(Comparator.comparing(load::get));

@@ -12,9 +12,12 @@ import java.util.stream.Stream;
 import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
 
-/** What a change of nodes or replicas makes of the roster. A function of its arguments. */
+/**
+ * Validates a change to nodes or replica placement and computes the resulting desired membership. The result depends
+ * only on the arguments.
+ */
 final class ReplicaPlacement {
-    /** What can be dialled: a name or an address. */
+    /** Matches a host name or IP address. */
     private static final Pattern HOST = Pattern.compile("[A-Za-z0-9:._-]{1,253}");
 
     private final ShardMap map;
@@ -22,8 +25,10 @@ final class ReplicaPlacement {
     private final DesiredMembership roster;
 
     /**
-     * @param map the newest
-     * @param first nodes that began the cluster
+     * Creates a planner for the current membership.
+     *
+     * @param map the latest shard map
+     * @param initialNodes the nodes with which the cluster was created
      */
     ReplicaPlacement(ShardMap map, List<ShardMap.Node> first, DesiredMembership roster) {
         this.map = map;
@@ -39,9 +44,11 @@ final class ReplicaPlacement {
     }
 
     /**
-     * @param index of the entry that asks for it
-     * @return the roster itself if it is as wanted
-     * @throws InvalidChangeException if the change can't be made
+     * Computes the desired membership after a change.
+     *
+     * @param index the log index of the entry that requests the change
+     * @return the new membership, or the current instance if the change has no effect
+     * @throws InvalidChangeException if the change is invalid
      */
     DesiredMembership next(Change change, long index) throws InvalidChangeException {
         if (change instanceof Change.Place place) {
@@ -54,7 +61,7 @@ final class ReplicaPlacement {
         return remove(node(((Change.RemoveNode) change).nodeId()));
     }
 
-    // --- replicas
+    // --- Replica changes ---
 
     private DesiredMembership place(List<Change.Placed> groups, long index) throws InvalidChangeException {
         DesiredMembership next = roster;
@@ -102,7 +109,7 @@ final class ReplicaPlacement {
         return next;
     }
 
-    // --- nodes
+    // --- Node changes ---
 
     private ShardMap.Node node(int nodeId) throws InvalidChangeException {
         ShardMap.Node node = map.nodes().stream()
@@ -150,9 +157,12 @@ final class ReplicaPlacement {
         return roster.removing(node.nodeId());
     }
 
-    // --- in words
+    // --- Descriptions ---
 
-    /** Says in one line what is changed; for people. */
+    /**
+     * Returns a one-line, user-facing description of how {@code next} differs from the current membership. The
+     * controller stores this text in its replicated state, so it must be identical in all releases.
+     */
     String line(DesiredMembership next) {
         List<String> changes = new ArrayList<>();
         for (ShardMap.Group group : map.groups()) {

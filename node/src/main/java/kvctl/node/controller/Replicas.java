@@ -8,15 +8,16 @@ import kvctl.protocol.ProtocolException;
 import kvctl.raft.Members.Member;
 
 /**
- * Where the replicas of a group are to be; a value. The group's leader brings its members there, one step at a time, and
- * says when it is done.
+ * The immutable assignment of a group's replicas to nodes. The group's leader changes the Raft membership towards it
+ * one step at a time, and reports to the controller when it has finished.
  *
- * @param founders nodes that began the group
- * @param members all voters that it is to have
- * @param before those that it may still have besides. They run on until it is done: the change may need their votes
- *     (HAZARDS M5)
- * @param since log index of the controller's entry that asked for it last; 0: nobody has
- * @param isDone false while the group's members change
+ * @param initialNodeIds the nodes with which the group was created
+ * @param members the voters that the group should have
+ * @param outgoing the former members that may still be in the group. They keep running until the change is complete,
+ *     because it may need their votes (HAZARDS M5)
+ * @param requestIndex the log index of the last controller entry that changed this assignment, or 0 if it has never
+ *     changed
+ * @param isComplete false while the membership change is in progress
  */
 public record Replicas(List<Integer> founders, List<Member> members, List<Member> before, long since, boolean isDone) {
     public Replicas {
@@ -25,13 +26,13 @@ public record Replicas(List<Integer> founders, List<Member> members, List<Member
         before = List.copyOf(before);
     }
 
-    /** Of a group that is as it began. */
+    /** Returns the assignment of a group whose membership has never changed. */
     static Replicas of(List<Integer> nodeIds) {
         List<Member> members = nodeIds.stream().map(id -> new Member(id, 0)).toList();
         return new Replicas(nodeIds, members, List.of(), 0, true);
     }
 
-    /** The same on other nodes; a replica that is there already stays. */
+    /** Returns an assignment of the group to the given nodes. A node that already has a replica keeps it. */
     Replicas on(List<Integer> nodeIds, long index) {
         List<Member> next = new ArrayList<>();
         for (int nodeId : nodeIds) {
@@ -41,7 +42,10 @@ public record Replicas(List<Integer> founders, List<Member> members, List<Member
         return changed(next, index);
     }
 
-    /** The node has lost its replica: another one takes its place. One that was to go is gone, and never votes again. */
+    /**
+     * Returns an assignment in which a replica with a new id replaces the node's lost replica. An outgoing replica on
+     * that node is dropped instead, and never votes again.
+     */
     Replicas replacing(int nodeId, long index) {
         List<Member> next = members.stream()
                 .map(member -> member.nodeId() == nodeId ? new Member(nodeId, index) : member)
@@ -66,7 +70,7 @@ public record Replicas(List<Integer> founders, List<Member> members, List<Member
         return members.stream().map(Member::nodeId).toList();
     }
 
-    /** The replica that the node is to have, or may have still; null: none. */
+    /** Returns the assigned or outgoing replica on the given node, or null if there is none. */
     public Member on(int nodeId) {
         for (List<Member> each : List.of(members, before)) {
             for (Member member : each) {
@@ -78,7 +82,7 @@ public record Replicas(List<Integer> founders, List<Member> members, List<Member
         return null;
     }
 
-    /** True if the group may need that replica. */
+    /** Returns whether the group may still need the replica, because it is an assigned or outgoing member. */
     public boolean keeps(Member member) {
         return members.contains(member) || before.contains(member);
     }

@@ -10,12 +10,12 @@ import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.ShardMap;
 
-/** What a change makes of a configuration. A function of its arguments. */
+/** Validates a join, leave or move and computes the next configuration. The result depends only on the arguments. */
 final class Sharding {
     static final int GROUPS_MAX = 256;
     static final int NODES_PER_GROUP_MAX = 9;
 
-    /** The same rule as for names in a topology. */
+    /** Matches a valid group or node name. The topology uses the same rule. */
     static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,62}");
 
     static final String NAME_RULE = "1 to 63 of A-Z a-z 0-9 . _ - beginning with a letter or a digit";
@@ -26,8 +26,10 @@ final class Sharding {
     private final ShardMap first;
 
     /**
-     * @param nextGroupId id of the first group that joins; the next ones follow it
-     * @param first has the nodes and the controller's group
+     * Creates a planner for the latest configuration.
+     *
+     * @param nextGroupId the id for the first joining group; further groups get consecutive ids
+     * @param map supplies the nodes and the controller group
      */
     Sharding(Configuration newest, int nextGroupId, ShardMap first) {
         this.newest = newest;
@@ -36,8 +38,10 @@ final class Sharding {
     }
 
     /**
-     * @return the next configuration, or {@code newest} itself if it is already as wanted
-     * @throws InvalidChangeException if the change can't be made
+     * Computes the configuration that results from a change.
+     *
+     * @return the next configuration, or the latest one itself if the change has no effect
+     * @throws InvalidChangeException if the change is invalid
      */
     Configuration next(Change change) throws InvalidChangeException {
         if (change instanceof Change.Join join) {

@@ -10,7 +10,7 @@ import kvctl.raft.Entry;
 import kvctl.raft.Message;
 import org.junit.jupiter.api.Test;
 
-/** When a node says that its disk is full, and what it takes then (HAZARDS D12). */
+/** Tests when a node reports low disk space, and which writes and messages it accepts at each level (HAZARDS D12). */
 class DiskWatermarksTest {
     private static final long PLENTY = 1L << 40;
     private static final long LITTLE = DiskWatermarks.LITTLE_DISK_BYTES - 1;
@@ -57,7 +57,7 @@ class DiskWatermarksTest {
         assertThat(sent).containsExactly("2 ENOUGH", "3 ENOUGH");
     }
 
-    /** Or what deletes would give back could never be given back, and who has forgotten all would never have it again. */
+    /** Otherwise deletes could never free memory, and a restarted in-memory node could never recover its data. */
     @Test
     void memoryIsNeverTooFullForDeletesAndSnapshots() {
         DiskWatermarks memory = new DiskWatermarks(1, 4_000, true, (to, note) -> {});

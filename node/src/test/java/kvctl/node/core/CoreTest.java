@@ -14,7 +14,7 @@ import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
 import org.junit.jupiter.api.Test;
 
-/** One of three nodes, whose turns are run by hand. */
+/** Tests the core of one node in a three-node cluster, with event-loop iterations driven by the test. */
 class CoreTest {
     private final MemoryDisk disk = new MemoryDisk();
     private final Storage storage = open(disk);
@@ -45,7 +45,7 @@ class CoreTest {
         core.maintain(nowMs);
     }
 
-    /** The first piece of a snapshot that another node sends. */
+    /** Returns the first chunk of a snapshot as another node would send it. */
     private static byte[] piece() {
         Storage other = open(new MemoryDisk());
         other.apply(() -> {
@@ -57,7 +57,7 @@ class CoreTest {
         }
     }
 
-    /** It might be the very thing that fills the disk, and nothing else would ever take it away. */
+    /** The partial snapshot may itself be what fills the disk, and nothing else would ever delete it. */
     @Test
     void D12_halfASnapshotIsGivenUpWhenItsRestHasHadNoRoomForLong() {
         pass(0);
@@ -70,7 +70,7 @@ class CoreTest {
         pass(5_000);
         assertThat(storage.usage().bytes()).as("there may be room again soon").isGreaterThan(before + piece.length / 2);
         pass(5_000);
-        pass(1_000); // its rows are deleted, and then also on the disk
+        pass(1_000); // The rows are deleted first, and their disk space is reclaimed afterwards.
         pass(1_000);
         pass(1_000);
         assertThat(storage.usage().bytes()).isLessThan(before + piece.length / 2);

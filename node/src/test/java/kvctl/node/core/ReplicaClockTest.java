@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
+/** Tests how {@link ReplicaClock} handles process pauses and clock jumps. */
 class ReplicaClockTest {
     @Test
     void C9_aStandstillCountsAsOneStep() {
@@ -45,7 +46,7 @@ class ReplicaClockTest {
         assertThat(clock.read(1050, 0)).isEqualTo(ahead + 10);
     }
 
-    /** Leases and ages must go on over it. */
+    /** Leases and staleness bounds must include the time that the replica clock skips. */
     @Test
     void C7_whatItLeavesOutIsToldOnce() {
         long[] jumpMs = {0};
@@ -60,7 +61,10 @@ class ReplicaClockTest {
         assertThat(clock.takeSkippedMs()).as("nobody knows how long it was").isEqualTo(5000);
     }
 
-    /** A suspended machine's monotonic clock stands still; the wall clock is corrected a little all the time. */
+    /**
+     * The monotonic clock stops while a machine is suspended. Small corrections of the wall clock are normal and must
+     * be ignored.
+     */
     @Test
     void C7_clocksThatDisagreeTellOfTimeThatWasMissed() {
         ReplicaClock clock = new ReplicaClock(1000, 500_000, ms -> ms);

@@ -19,7 +19,7 @@ import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
 import org.junit.jupiter.api.Test;
 
-/** A leader writes entries that older releases cannot read only when no node needs such a release. */
+/** Tests that a leader writes entries that older releases cannot read only when no node needs such a release. */
 class UpgradePolicyTest {
     private static final Topology TOPOLOGY =
             Topology.parse("t", "cluster: test\nshards: 2\nnodes: { n1: }\ngroups: { g1: [n1] }");

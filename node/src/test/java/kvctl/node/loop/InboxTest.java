@@ -13,6 +13,7 @@ import kvctl.raft.Message;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
+/** Tests the ordering, limits and wake-up behavior of the {@link Inbox}. */
 class InboxTest {
     private final Inbox inbox = new Inbox(3, 100, 2, 1000);
     private final List<InboundMessage> mails = new ArrayList<>();
@@ -114,7 +115,10 @@ class InboxTest {
         assertThat(atLast).as("nobody waits").isEmpty();
     }
 
-    /** Threads of sockets put in, the loop takes out: each thing once, and what one thread put in stays in its order. */
+    /**
+     * Several producer threads add input while the event loop drains it. Each item must arrive exactly once, and in the
+     * order in which its producer added it.
+     */
     @Test
     @Timeout(600)
     void R17_whatManyThreadsHandOverComesOnceAndInTheirOrder() throws Exception {

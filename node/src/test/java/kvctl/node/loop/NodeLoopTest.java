@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.slf4j.LoggerFactory;
 
-/** The loop over a group of one, in memory. */
+/** Tests the event loop with a single-node cluster and in-memory storage. */
 @Timeout(600)
 class NodeLoopTest {
     private static final byte[] KEY = {'k'};
@@ -39,7 +39,10 @@ class NodeLoopTest {
     private Storage storage;
     private NodeLoop loop;
 
-    /** As on a busy machine, which lets it stand still before its first turn: by then the groups want to elect. */
+    /**
+     * Starts the loop as if a busy machine had delayed its first iteration, so that the election timeouts have already
+     * elapsed.
+     */
     private void start() {
         Topology topology = Topology.parse(
                 "t", "cluster: test\nnodes: { n1: }\ngroups: { g1: [n1] }\nnode: { snapshot: { entries: 60 } }");
@@ -60,7 +63,7 @@ class NodeLoopTest {
         throw new IllegalStateException("a bug");
     }
 
-    /** There is no other node. */
+    /** A transport that fails on any send, because the cluster has no other node. */
     private static final class NoLinks implements Core.Links {
         @Override
         public void send(int groupId, int to, Message message) {
@@ -109,7 +112,7 @@ class NodeLoopTest {
         assertThat(loop.awaitEnd(10_000)).isTrue();
     }
 
-    /** However busy: the log of the one group is cut now and then. */
+    /** Requests must not produce log lines, even under enough load to compact the group's Raft log several times. */
     @Test
     void logsWhatChangesAndNotWhatIsAskedFor() throws Exception {
         Logger logger = (Logger) LoggerFactory.getLogger(Transitions.class);
