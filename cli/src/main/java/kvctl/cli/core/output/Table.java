@@ -6,14 +6,14 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import kvctl.text.Bytes;
 
-/** Aligned columns for humans: two blanks between them, no boxes. */
+/** Renders a human-readable table whose columns are aligned and separated by two spaces, without borders. */
 final class Table {
     private static final int GAP = 2;
 
-    /** A page ends early when its cells are this large together. */
+    /** A page of rows is printed early once its cells exceed this total size. */
     private static final int MAX_PAGE_BYTES = 5 << 20;
 
-    /** Text that exceeds this is printed before its page is complete, and so without a pager. */
+    /** Rendered text beyond this size is printed before its page is complete, and therefore bypasses the pager. */
     private static final int MAX_BUFFERED_CHARS = 2 << 20;
 
     private final Console console;
@@ -28,13 +28,19 @@ final class Table {
     private long written;
 
     /**
-     * @param inks null for the header
-     * @param largeValues for each column, a value that is escaped only while it is printed, or null. Its cell is empty, so it does not
-     *     widen the column.
+     * A buffered table row.
+     *
+     * @param colors the colour of each cell, or null for the header row
+     * @param largeValues for each column, a value that is escaped only while it is printed, or null. Its cell is empty,
+     *     so it does not widen the column.
      */
     private record Row(List<Color> inks, String[] cells, byte[][] largeValues) {}
 
-    /** @param vertical one line per cell, as {@code \x} switches on */
+    /**
+     * Creates an empty table.
+     *
+     * @param vertical whether to print one line per cell, as enabled by {@code \x}
+     */
     Table(Console console, List<Column> columns, boolean vertical) {
         this.console = console;
         this.columns = columns;
@@ -100,9 +106,9 @@ final class Table {
     }
 
     /**
-     * The rows at hand, below a header if it is the first page.
+     * Renders the buffered rows, preceded by the header if this is the first page.
      *
-     * @param isWhole no other page comes before or after it
+     * @param isOnlyPage whether this page contains the entire table
      */
     private void page(boolean isWhole) {
         if (vertical) {
@@ -153,13 +159,13 @@ final class Table {
         }
     }
 
-    /** Hides columns in which no row has anything, then as many of those that may go as the terminal has no room for. */
+    /** Hides the columns that are empty in every row, then hides optional columns until the table fits the terminal. */
     private void hide(boolean isWhole) {
         hidden = new boolean[widths.length];
         for (int i = 1; i < widths.length; i++) {
             int column = i;
             hidden[i] = isWhole
-                    && columns.get(i).kind() != Column.Kind.BYTES // An empty value is a value.
+                    && columns.get(i).kind() != Column.Kind.BYTES // An empty value is still a value.
                     && rows.stream().allMatch(row -> row.cells[column].isEmpty());
         }
         int room = console.outIsTty() ? console.columns() : console.width();
@@ -207,7 +213,10 @@ final class Table {
         append(line.toString().stripTrailing() + "\n");
     }
 
-    /** @param room columns that are left on the terminal; below 10 it is unknown or not worth cutting for */
+    /**
+     * Truncates a cell to the remaining width of the terminal. A width below 10 is either unknown or too small to be
+     * useful, so the text is then returned unchanged.
+     */
     private static String cut(String text, int room) {
         return room < 10 ? text : TextWidth.cut(text, room);
     }

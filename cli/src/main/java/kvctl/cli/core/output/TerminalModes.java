@@ -12,8 +12,8 @@ import org.jline.terminal.TerminalBuilder;
 import org.jline.utils.InfoCmp;
 
 /**
- * The modes of this process's terminal, kept and given back by the system's own {@code stty}. JLine gives back all but the speed
- * of the line, which is 0 then; from such a terminal ssh to some systems ends at once.
+ * Saves and restores the settings of this process's terminal with the system's {@code stty}. JLine restores everything
+ * except the line speed, which it leaves at 0, and ssh sessions from such a terminal to some systems exit immediately.
  */
 public final class TerminalModes implements AutoCloseable {
     private static final Size USUAL = new Size(80, 24);
@@ -21,9 +21,9 @@ public final class TerminalModes implements AutoCloseable {
     private final String saved = stty("-g");
 
     /**
-     * This process's terminal for JLine; one that can only write line after line if it is no better.
+     * Opens this process's terminal for JLine, falling back to a dumb terminal if necessary.
      *
-     * @param home a folder of the user's own
+     * @param home a directory owned by the user, where JLine can extract its native library
      */
     public static Terminal open(Path home) throws IOException {
         Terminal terminal = TerminalBuilder.builder()
@@ -31,7 +31,7 @@ public final class TerminalModes implements AutoCloseable {
                 .system(true)
                 .type(type(System.getenv("TERM")))
                 .encoding(StandardCharsets.UTF_8)
-                .jni(canLoad(home)) // Else it calls stty, which takes longer.
+                .jni(canLoad(home)) // Without JNI, JLine runs stty, which is slower.
                 .ffm(false)
                 .jansi(false)
                 .jna(false)
@@ -39,12 +39,15 @@ public final class TerminalModes implements AutoCloseable {
                 .build();
         Size size = terminal.getSize();
         if (!terminal.getType().startsWith(Terminal.TYPE_DUMB) && (size.getColumns() <= 0 || size.getRows() <= 0)) {
-            terminal.setSize(USUAL); // Serial lines and some containers don't know theirs.
+            terminal.setSize(USUAL); // Serial lines and some containers report no terminal size.
         }
         return terminal;
     }
 
-    /** JLine loads native code from a file that it makes, and hardened systems execute none in /tmp. */
+    /**
+     * Finds a directory from which JLine can load its native library, and returns whether there is one. JLine extracts
+     * the library to a file, and hardened systems forbid execution in /tmp.
+     */
     private static boolean canLoad(Path home) {
         for (Path dir : List.of(Path.of(System.getProperty("java.io.tmpdir")), home)) {
             try {
@@ -58,13 +61,16 @@ public final class TerminalModes implements AutoCloseable {
                     Files.delete(file);
                 }
             } catch (IOException e) {
-                // The next one may do.
+                // Try the next directory.
             }
         }
         return false;
     }
 
-    /** Terminals that this machine has never heard of are new ones, and those do what xterm does. */
+    /**
+     * Returns the terminal type to use for a {@code TERM} value. A type that is missing from the terminfo database is
+     * assumed to be a recent, xterm-compatible terminal.
+     */
     private static String type(String name) {
         if (name == null || name.isEmpty() || name.equals("unknown")) {
             return Terminal.TYPE_DUMB;
@@ -89,14 +95,14 @@ public final class TerminalModes implements AutoCloseable {
             String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
             return process.waitFor() == 0 ? said : "";
         } catch (IOException e) {
-            return ""; // There is no stty here.
+            return ""; // stty is not available on this system.
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return "";
         }
     }
 
-    /** To be called when JLine has closed its terminal. */
+    /** Restores the saved terminal settings. Must be called after JLine has closed its terminal. */
     @Override
     public void close() {
         if (!saved.isEmpty()) {

@@ -4,7 +4,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jline.utils.WCWidth;
 
-/** How many columns text takes on a terminal: some letters take two, and marks above others none. */
+/**
+ * Measures and fits text by its display width on a terminal, where wide characters take two columns and combining marks
+ * take none.
+ */
 public final class TextWidth {
     private TextWidth() {}
 
@@ -18,7 +21,7 @@ public final class TextWidth {
         return width;
     }
 
-    /** At most so many columns of it, the last one {@code …} if something is missing. */
+    /** Truncates the text to at most {@code columns} columns. Truncated text ends with {@code …}. */
     public static String cut(String text, int columns) {
         if (of(text) <= columns) {
             return text;
@@ -37,13 +40,13 @@ public final class TextWidth {
         return columns < 1 ? "" : out.append('…').toString();
     }
 
-    /** Exactly so many columns: cut, or with blanks behind it. */
+    /** Truncates the text, or pads it with trailing spaces, to exactly {@code columns} columns. */
     public static String fit(String text, int columns) {
         String cut = cut(text, columns);
         return cut + " ".repeat(Math.max(0, columns - of(cut)));
     }
 
-    /** The words of a text in lines that end between them, if none is longer than a line. */
+    /** Wraps the text at whitespace into lines of the given width. A word that is longer than a line is not split. */
     public static List<String> wrapped(String text, int columns) {
         List<String> lines = new ArrayList<>();
         StringBuilder line = new StringBuilder();
@@ -58,7 +61,10 @@ public final class TextWidth {
         return lines;
     }
 
-    /** Enclosed letters, and the two that make a flag, take one column each; JLine takes them for wide. */
+    /**
+     * Returns the display width of a code point. Enclosed letters and the regional indicators that form flags take one
+     * column each, although JLine treats them as wide.
+     */
     private static int of(int c) {
         boolean isNarrow = c < 0x300 || c >= 0x1f100 && c <= 0x1f18d || c >= 0x1f1e6 && c <= 0x1f1ff;
         return isNarrow ? 1 : Math.max(0, WCWidth.wcwidth(c));

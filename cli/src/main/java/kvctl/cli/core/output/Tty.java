@@ -4,15 +4,16 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Finds out which standard streams are terminals, without native code. */
+/** Detects which standard streams are terminals, without using native code. */
 public final class Tty {
     public static final boolean IS_WINDOWS = System.getProperty("os.name", "").startsWith("Windows");
 
     private Tty() {}
 
     /**
-     * Three sources, best first: the property {@code kvctl.tty}, in which the launcher script lists the descriptors
-     * that are terminals ("012"); the kernel's table of open files; Java's own guess, which is all or nothing.
+     * Detects the terminals from the first available of three sources: the system property {@code kvctl.tty}, in which
+     * the launcher script lists the descriptors that are terminals (such as "012"); {@code /proc/self/fd}; and
+     * {@link System#console}, which cannot distinguish between the streams.
      */
     static Console.Terminals detect() {
         String told = System.getProperty("kvctl.tty");
@@ -27,7 +28,10 @@ public final class Tty {
         return new Console.Terminals(all, all, all);
     }
 
-    /** Whether the result has a reader that may leave; where that can't be known, it is taken for granted. */
+    /**
+     * Returns whether standard output is a pipe or socket, whose reader may exit early. Returns true if this cannot be
+     * determined.
+     */
     static boolean outIsPipe() {
         try {
             String target = Files.readSymbolicLink(Path.of("/proc/self/fd/1")).toString();
@@ -51,7 +55,7 @@ public final class Tty {
         if (console == null) {
             return false;
         }
-        try { // From JDK 22 on there is always a console, and it knows whether it is a terminal.
+        try { // Since JDK 22 a console always exists, and isTerminal() reports whether it is a terminal.
             return (boolean) java.io.Console.class.getMethod("isTerminal").invoke(console);
         } catch (ReflectiveOperationException e) {
             return true;

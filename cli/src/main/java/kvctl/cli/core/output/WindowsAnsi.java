@@ -4,11 +4,11 @@ import java.io.OutputStream;
 import java.io.PrintStream;
 import org.jline.jansi.AnsiConsole;
 
-/** Colours on Windows consoles. Loaded only there, because it loads JLine. */
+/** Enables ANSI colours on Windows consoles. This class is loaded only on Windows, because it loads JLine. */
 final class WindowsAnsi {
     private WindowsAnsi() {}
 
-    /** The console's stream if Jansi can drive it, else {@code plain}. */
+    /** Returns Jansi's standard output stream if Jansi supports the console, and {@code plain} otherwise. */
     static OutputStream out(OutputStream plain) {
         PrintStream ansi = AnsiConsole.out();
         return ansi == null ? plain : ansi;

@@ -11,11 +11,14 @@ import kvctl.cli.core.syntax.PastePrefix;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.text.UserException;
 
-/** Runs a command line that the tokenizer has split. */
+/** Executes a tokenized command line. */
 public final class CommandRun {
     private CommandRun() {}
 
-    /** Runs it, and sends its output through the shell if there is a {@code \|} in it. Returns its exit code. */
+    /**
+     * Executes the command line and returns its exit code. If the line contains {@code \|}, the output is piped to the
+     * system shell command that follows.
+     */
     public static int run(Shell shell, Runner commands, Tokenizer.Line line) {
         String[] all = line.words();
         String[] words = own(all);
@@ -33,7 +36,7 @@ public final class CommandRun {
         return line.tokens().get(token).quote() == 0;
     }
 
-    /** Some of the line's words as a line of their own, without the semicolon at their end. */
+    /** Returns a range of the line's tokens as a separate line, without the semicolon that ends the range. */
     private static Tokenizer.Line part(Tokenizer.Line line, int from, int to, String pipe) {
         List<Tokenizer.Token> tokens = new ArrayList<>(line.tokens().subList(from, to));
         Tokenizer.Token last = tokens.get(tokens.size() - 1);
@@ -47,7 +50,7 @@ public final class CommandRun {
         return new Tokenizer.Line(line.state(), tokens, null, -1, -1, pipe);
     }
 
-    /** Without the {@code kvctl} and the prompt in front of what was copied. */
+    /** Removes the prompt and the leading {@code kvctl} from the arguments of a pasted command. */
     public static String[] own(String[] words) {
         int before = PastePrefix.before(words);
         return before > 0 ? Arrays.copyOfRange(words, before, words.length) : words;
@@ -76,7 +79,8 @@ public final class CommandRun {
             code = commands.run(words);
             console.flush();
         } catch (Console.Closed e) {
-            code = 0; // The shell command has read what it wants.
+            // A broken pipe is not an error: the shell command has stopped reading because it has enough input.
+            code = 0;
         } finally {
             shell.outputClosed(false);
             close(process.getOutputStream());
@@ -90,7 +94,8 @@ public final class CommandRun {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
-        boolean inScript = shell.position() != null; // On the prompt a grep that finds nothing is no failure.
+        // Only scripts use the pipe's exit code. In the REPL, a grep without matches is not a failure.
+        boolean inScript = shell.position() != null;
         int ended = code == 0 && inScript && !process.isAlive() ? process.exitValue() : 0;
         if (ended != 0) {
             shell.note(shell.position() + ": '" + pipe.strip() + "' ended with exit code " + ended + ".");
@@ -105,7 +110,7 @@ public final class CommandRun {
                     try {
                         from.transferTo(target);
                     } catch (IOException e) {
-                        // One of the two ends is gone.
+                        // One end of the pipe was closed.
                     }
                 },
                 "kvctl-pipe");
@@ -118,7 +123,7 @@ public final class CommandRun {
         try {
             stream.close();
         } catch (IOException e) {
-            // It is gone already.
+            // The process has already closed the pipe.
         }
     }
 }

@@ -37,22 +37,28 @@ import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/** The client of the commands: waits for answers so that Ctrl-C can end the wait, and knows names for the ids. */
+/**
+ * The cluster client that commands use. It wraps {@link KvClient} in blocking calls that Ctrl-C can cancel, and
+ * resolves ids to names.
+ */
 public final class Connection implements AutoCloseable {
     private static final int NEAR_KEYS = 3;
     private static final long STEP_MS = 20;
 
-    /** A handover takes some ms; after that the other node was not ready, or lost the election. */
+    /**
+     * How long to wait before retrying a leadership transfer. A transfer takes a few milliseconds, so after this time
+     * the target node was either not ready or lost the election.
+     */
     private static final long HAND_OVER_MS = 1_000;
 
     private static final long COPY_STEP_MS = 100;
 
-    /** A program's mistake so long ago may be why a request fails. */
+    /** The maximum age of an external program's warning for it to be shown as a possible cause of a failed request. */
     private static final long REMARKS_MS = 60_000;
 
     private static final Function<ShardMap, ShardMap.Group> CONTROLLER = known -> known.group(ShardMap.CONTROLLER);
 
-    /** When the last request was begun. */
+    /** The time at which the last request started. */
     private long askedNs;
 
     private final Shell shell;
@@ -73,8 +79,10 @@ public final class Connection implements AutoCloseable {
     }
 
     /**
-     * @param place node beside which it counts as being; 0: none
-     * @throws UserException if no such cluster is known here
+     * Connects to the cluster that the shell's settings name.
+     *
+     * @param colocatedNodeId the node whose network faults also apply to this client, or 0 for none
+     * @throws UserException if the cluster is not known on this machine
      */
     static Connection open(Shell shell, int place) {
         String asked = shell.settings().cluster();
@@ -82,8 +90,9 @@ public final class Connection implements AutoCloseable {
     }
 
     /**
-     * False also once no node answers: the cluster may have come back at other addresses. And once it was put back to a checkpoint,
-     * for the client would wait for what it had seen.
+     * Returns whether this connection can be reused for the named cluster. It cannot be reused after all nodes were
+     * unreachable, because the cluster may have restarted at different addresses. The same applies after a checkpoint
+     * was restored, because the client would wait for the newer state that it had already seen.
      */
     boolean isFor(String cluster) {
         return !stale && Objects.equals(asked, cluster) && restoredMs() == restoredMs;
@@ -93,44 +102,56 @@ public final class Connection implements AutoCloseable {
         return target.dir() == null ? 0 : target.dir().restoredMs();
     }
 
-    /** What it is connected to, or tries to be. */
+    /** Returns the cluster that this connection is for, whether or not it is reachable. */
     public Target target() {
         return target;
     }
 
-    /** @param reads null: as the cluster's topology says */
+    /**
+     * Reads a key and waits for the result.
+     *
+     * @param reads the read mode, or null for the default of the cluster's topology
+     */
     public Result get(byte[] key, Reads reads) {
         return read(key, getAsync(key, reads));
     }
 
-    /** Only sends it; {@link #await} waits for the answer. */
+    /** Sends a read without waiting. Use {@link #await} to wait for the response. */
     public CompletableFuture<Result> getAsync(byte[] key, Reads reads) {
         return client(reads).getAsync(key);
     }
 
     public Result write(Write write) {
         String verb = write.op().word();
-        shell.underWay(verb + " " + Keys.name(write.key())); // A signal may come before anybody waits for the answer.
+        // Register the write before sending it, because a signal can arrive before the wait starts.
+        shell.underWay(verb + " " + Keys.name(write.key()));
         return answer(verb, write.key(), send(write));
     }
 
-    /** The same call for a write that the client has no word for. */
+    /**
+     * Performs a write that {@link WriteRequest} cannot express, using the given function to send it, and waits for the
+     * result.
+     */
     public Result write(String verb, byte[] key, Function<KvClient, CompletableFuture<Result>> send) {
         return answer(verb, key, send.apply(client()));
     }
 
-    /** @param id repeats the transaction of that id; null for a new request */
+    /**
+     * Executes a transaction and waits for the result.
+     *
+     * @param id the request id of an earlier transaction to retry, or null for a new request
+     */
     public Result transact(String verb, Txn txn, RequestId id) {
         shell.underWay(verb + " " + Keys.name(txn.firstKey()));
         return answer(verb, txn.firstKey(), client().txnAsync(txn, id));
     }
 
-    /** Begins a watch; {@link #await} its events. */
+    /** Starts a watch. Use {@link #await} to wait for its events. */
     public Watch watch(KeyEvent.Scope scope, byte[] watched, String after) {
         return client().watch(scope, watched, after);
     }
 
-    /** Only sends it; {@link #answer} waits. */
+    /** Sends a write without waiting. Use {@link #awaitWrite} to wait for the response. */
     public CompletableFuture<Result> send(Write write) {
         if (write.id() != null && ProgramHostDir.isIn(target.dir())) {
             throw UserException.usage("A program does not remember writes, so --request-id doesn't apply.", null);
@@ -142,17 +163,21 @@ public final class Connection implements AutoCloseable {
         return by.writeAsync(write.op(), write.key(), write.version(), write.value(), write.id());
     }
 
-    /** Rows in key order; {@link #await} its pages. */
+    /** Starts a scan that returns rows in key order. Use {@link #await} to wait for its pages. */
     public Scan scan(byte[] prefix, byte[] from, long limit, Reads reads) {
         return client(reads).scan(prefix, from, limit);
     }
 
-    /** As {@link Shell#await}, with the errors of this connection. */
+    /** Waits for a future like {@link Shell#await}, and adds the likely cause to the message of a failed request. */
     public <T> T await(CompletableFuture<T> future) {
         return await(future, null);
     }
 
-    /** @param asked says which group has to answer; null: not known */
+    /**
+     * Waits for a future, and adds the likely cause to the message of a failed request.
+     *
+     * @param groupOf finds the group that has to serve the request; null if that is unknown
+     */
     private <T> T await(CompletableFuture<T> future, Function<ShardMap, ShardMap.Group> asked) {
         try {
             return shell.await(future);
@@ -161,21 +186,24 @@ public final class Connection implements AutoCloseable {
         }
     }
 
-    /** What all nodes say. */
+    /** Queries the status of all nodes and returns the combined view. */
     public ClusterView view(ShardMap known) {
         return await(ClusterView.ask(client(), known));
     }
 
-    /** The same to decide something by: who is busy has as long as a request, and is not taken for one that is gone. */
+    /**
+     * Queries the status of all nodes for a caller that will act on the result. It waits for the full request timeout,
+     * so that a busy node is not mistaken for one that is down.
+     */
     public ClusterView viewForDecision() {
         return await(ClusterView.ask(client(), null, shell.settings().requestMs()));
     }
 
     /**
-     * Has a node lead a group, and asks for it once more where that comes to nothing. While it is asked for, writes wait: so it
-     * is not where the node does not answer.
+     * Transfers the leadership of a group to a node, retrying if the transfer has no effect. Writes block during a
+     * transfer, so none is requested while the target node does not respond.
      *
-     * @return false if it does not lead by then
+     * @return false if the node is not the leader when the timeout expires
      */
     public boolean handOver(ShardMap.Group group, int nodeId, long limitMs) {
         Poll.Look<Boolean, RuntimeException> ask = () -> {
@@ -196,7 +224,7 @@ public final class Connection implements AutoCloseable {
         return shell.poll(limitMs, STEP_MS, ask);
     }
 
-    /** The node that leads the group; null if none of those does that are wanted, until the time is over. */
+    /** Waits until a node accepted by {@code isWanted} leads the group, and returns that node, or null on timeout. */
     public ClusterView.Node awaitLeader(ShardMap known, int groupId, IntPredicate isWanted, long limitMs) {
         return shell.poll(
                 limitMs,
@@ -208,27 +236,37 @@ public final class Connection implements AutoCloseable {
                 Objects::nonNull);
     }
 
-    /** Asks one node about faults. */
+    /** Sends a fault injection request to one node. */
     public CompletableFuture<Response> faults(int nodeId, Request.OfFaults request, long limitMs) {
         return client().faultsAsync(nodeId, request, limitMs);
     }
 
-    /** Asks through the client. */
+    /** Sends a request through the underlying client and waits for the response. */
     public <T> T ask(Function<KvClient, CompletableFuture<T>> question) {
         return await(question.apply(client()));
     }
 
-    /** As the controller has it now; 0: the newest. */
+    /**
+     * Fetches the configuration with the given number from the controller, or the latest configuration if the number is
+     * 0.
+     */
     public Response.ConfigurationReply configuration(long number) {
         return await(client().configurationAsync(number), CONTROLLER);
     }
 
-    /** An election may be all that is in the way of the same request. */
+    /**
+     * Returns whether the failure is transient, such as during an election, so that the same request may succeed later.
+     */
     public static boolean mayPass(RuntimeException failure) {
         return failure instanceof KvException e && e.code().retryable();
     }
 
-    /** Waits for replicas that are being copied. @return the groups that still lack one, when that is enough or the time is over */
+    /**
+     * Waits for replicas that are being copied, until {@code isEnough} accepts the number of pending migrations or the
+     * timeout expires.
+     *
+     * @return the number of migrations that are still pending
+     */
     public int awaitReplicas(long limitMs, Predicate<Integer> isEnough) {
         try {
             return shell.poll(limitMs, COPY_STEP_MS, () -> shell.connection().movesLeft(), isEnough);
@@ -238,7 +276,10 @@ public final class Connection implements AutoCloseable {
         }
     }
 
-    /** Shards and groups that the newest configuration has on their way; one while the controller itself may be. */
+    /**
+     * Returns the number of shards and groups that are migrating in the latest configuration. Returns 1 while the
+     * controller is unavailable, because it may be migrating itself.
+     */
     private int movesLeft() {
         try {
             return configuration(0).movesLeft();
@@ -250,14 +291,14 @@ public final class Connection implements AutoCloseable {
         }
     }
 
-    /** What a change would do. */
+    /** Performs a dry run of a configuration change and returns what it would do. */
     public Response.Reconfigured plan(Change change, long expectedNumber) {
         return decided(() -> await(client().reconfigureAsync(change, expectedNumber, true), CONTROLLER));
     }
 
-    /** Makes the change. */
+    /** Applies a configuration change. */
     public Response.Reconfigured reconfigure(String what, Change change, long expectedNumber) {
-        map = null; // It may have other nodes and groups then.
+        map = null; // Invalidate the cached map, because the change may add or remove nodes and groups.
         return decided(() -> underWay(
                 what,
                 "kvctl query",
@@ -275,28 +316,36 @@ public final class Connection implements AutoCloseable {
         }
     }
 
-    /** @param bytesPerS 0: no limit; negative: as it is */
+    /**
+     * Pauses, resumes or throttles shard migrations.
+     *
+     * @param bytesPerS the rate limit; 0 removes the limit, and a negative value leaves it unchanged
+     */
     public void steerMoves(String what, Boolean paused, long bytesPerS) {
         underWay(what, "kvctl migrations", () -> await(client().steerMovesAsync(paused, bytesPerS), CONTROLLER));
     }
 
-    /** The newest map. */
+    /** Fetches the latest shard map and caches it. */
     public ShardMap freshMap() {
         map = await(client().mapAsync());
         return map;
     }
 
     /**
-     * The map as the controller has decided it: other nodes hear of that a little later.
+     * Waits for a shard map that reflects the controller's latest configuration, which reaches the other nodes with a
+     * short delay.
      *
-     * @param limitMs then the newest that they know will do
+     * @param timeoutMs the time after which the latest map that the nodes have is returned instead
      */
     public ShardMap decidedMap(long limitMs) {
         long number = configuration(0).configuration().number();
         return shell.poll(limitMs, STEP_MS, this::freshMap, decided -> decided.number() >= number);
     }
 
-    /** The newest map, since others may have changed the cluster while a prompt was open; the known one if nobody answers. */
+    /**
+     * Fetches the latest shard map, because another client may have changed the cluster while the REPL was open. Falls
+     * back to the cached map if no node responds.
+     */
     public ShardMap newestMap() {
         ShardMap known = map;
         try {
@@ -309,7 +358,7 @@ public final class Connection implements AutoCloseable {
         }
     }
 
-    /** The map, asked once. */
+    /** Returns the cached shard map, fetching it on first use. */
     public ShardMap map() {
         return map == null ? freshMap() : map;
     }
@@ -317,7 +366,7 @@ public final class Connection implements AutoCloseable {
     public String groupName(int groupId) {
         ShardMap.Group group = map().group(groupId);
         if (group == null) {
-            group = freshMap().group(groupId); // It may have joined since.
+            group = freshMap().group(groupId); // The group may have joined after the map was cached.
         }
         return group == null ? "group " + groupId : group.name();
     }
@@ -338,7 +387,10 @@ public final class Connection implements AutoCloseable {
         return result;
     }
 
-    /** Waits for the answer to a write; whoever ends the wait is told that it may be applied all the same. */
+    /**
+     * Waits for the response to a write. If the user cancels the wait, the error explains that the write may still be
+     * applied.
+     */
     public Result answer(String verb, byte[] key, CompletableFuture<Result> future) {
         String what = verb + " " + Keys.name(key);
         shell.underWay(what);
@@ -362,7 +414,7 @@ public final class Connection implements AutoCloseable {
         }
     }
 
-    /** For a write whose wait the user has ended. */
+    /** Creates the "outcome unknown" error for a write that the user cancelled while it was in flight. */
     public static UserException cancelled(String what, String hint, Shell.Cancelled cause) {
         return new UserException(
                 ExitCode.UNKNOWN_OUTCOME,
@@ -371,7 +423,10 @@ public final class Connection implements AutoCloseable {
                 cause);
     }
 
-    /** A cluster that is not running should be called so, and not be described as nodes that refuse. */
+    /**
+     * Adds the likely cause to a request failure: a stopped cluster, active faults, or warnings about external
+     * programs. A stopped cluster is reported as such, instead of as a list of nodes that refuse connections.
+     */
     private RuntimeException explained(KvException error, Function<ShardMap, ShardMap.Group> asked) {
         KvException.Code code = error.code();
         stale = code == KvException.Code.WRONG_CLUSTER
@@ -394,7 +449,7 @@ public final class Connection implements AutoCloseable {
         return remarks.isEmpty() ? told : told.because(remarks);
     }
 
-    /** What the cluster's programs have done wrong lately, a line each. */
+    /** Returns the recent warnings about the cluster's external programs, one per line. */
     private String remarks() {
         return !ProgramHostDir.isIn(target.dir())
                 ? ""
@@ -404,9 +459,10 @@ public final class Connection implements AutoCloseable {
     }
 
     /**
-     * The faults that keep a group from its majority; empty if that is not why a request failed.
+     * Describes the active faults that keep a group from reaching a quorum, or returns an empty string if faults do not
+     * explain the failure.
      *
-     * @param isLate those that only slow things down count, too
+     * @param includeDelays whether to include faults that only slow the cluster down
      */
     private String walls(Function<ShardMap, ShardMap.Group> asked, boolean isLate) {
         isExplaining = true;
@@ -419,13 +475,13 @@ public final class Connection implements AutoCloseable {
                     .toList();
             return walls.isEmpty() ? "" : Partitions.inForce(walls);
         } catch (KvException | UserException | Shell.Cancelled e) {
-            return ""; // A hint is not worth an error.
+            return ""; // A failure to build the hint must not hide the original error.
         } finally {
             isExplaining = false;
         }
     }
 
-    /** The error for a key that does not exist; on a terminal with keys that look like it. */
+    /** Creates the error for a key that does not exist. On a terminal, its hint lists similar keys. */
     public UserException notFound(byte[] key, Result result) {
         String oddity = Keys.oddity(key);
         String near = oddity != null ? oddity : shell.console().errIsTty() ? near(key) : null;
@@ -433,7 +489,11 @@ public final class Connection implements AutoCloseable {
                 ExitCode.NOT_FOUND, "Key " + Keys.name(key) + " not found (shard " + result.shardId() + ").", near);
     }
 
-    /** Says why no key may begin so, if that can be seen. @param keys that were found */
+    /**
+     * Prints a hint if a scan found no keys and its prefix contains an invisible character or a wildcard.
+     *
+     * @param keyCount the number of keys that the scan found
+     */
     public void tellNone(long keys, String prefix) {
         if (keys > 0) {
             return;
@@ -462,11 +522,13 @@ public final class Connection implements AutoCloseable {
                                             .map(row -> Keys.word(row.key()))
                                             .toList());
         } catch (KvException | UserException e) {
-            return null; // A hint is not worth an error.
+            return null; // A failure to build the hint must not hide the original error.
         }
     }
 
-    /** Up to the last separator, or the first half of the key. */
+    /**
+     * Returns the prefix in which to search for similar keys: the key up to its last separator, or else its first half.
+     */
     private static byte[] prefixOf(byte[] key) {
         for (int i = key.length - 1; i > 0; i--) {
             if (key[i] == ':' || key[i] == '/' || key[i] == '.') {

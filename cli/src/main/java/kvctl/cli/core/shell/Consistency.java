@@ -11,7 +11,10 @@ import kvctl.protocol.Response;
 import kvctl.text.Durations;
 import kvctl.text.UserException;
 
-/** The words of consistency: how users ask for more or less of it, and how answers tell that there was less. */
+/**
+ * Parses the read consistency levels and write acknowledgement modes that users request, and describes responses that
+ * were not linearizable.
+ */
 public final class Consistency {
     public static final List<String> LEVELS = List.of("linearizable", "lease", "stale", "stale:500ms");
     public static final List<String> ACKS = List.of("quorum", "leader");
@@ -19,9 +22,10 @@ public final class Consistency {
     private Consistency() {}
 
     /**
-     * Reads {@code linearizable}, {@code lease}, {@code stale} or {@code stale:500ms}.
+     * Parses a read consistency level: {@code linearizable}, {@code lease}, {@code stale}, or {@code stale} with a
+     * maximum age such as {@code stale:500ms}.
      *
-     * @throws UserException (usage) if it is something else
+     * @throws UserException with the usage exit code, if the text is not a consistency level
      */
     public static Reads reads(String word) {
         Reads reads = Reads.of(word);
@@ -33,7 +37,11 @@ public final class Consistency {
         return reads;
     }
 
-    /** @throws UserException (usage) if it is neither {@code quorum} nor {@code leader} */
+    /**
+     * Parses a write acknowledgement mode.
+     *
+     * @throws UserException with the usage exit code, if the text is neither {@code quorum} nor {@code leader}
+     */
     public static Ack ack(String word) {
         Ack ack = Ack.of(word);
         if (ack == null) {
@@ -44,19 +52,24 @@ public final class Consistency {
         return ack;
     }
 
-    /** As {@link #reads(String)} takes it; null if nothing was asked for. */
+    /**
+     * Formats a read mode in the syntax that {@link #parseReadLevel(String)} accepts. Returns null if the mode is null.
+     */
     public static String word(Reads reads) {
         return reads == null
                 ? null
                 : word(reads.level()) + (reads.maxAgeMs() == 0 ? "" : ":" + reads.maxAgeMs() + "ms");
     }
 
-    /** In small letters; null if nothing was asked for. */
+    /** Returns the name of the level in lower case, or null if the level is null. */
     public static String word(Enum<?> level) {
         return level == null ? null : level.name().toLowerCase(Locale.ROOT);
     }
 
-    /** {@code stale: n3 as of index 1042, term 3, last contact with the leader 84 ms ago}, of an answer that promises less. */
+    /**
+     * Describes the freshness of a stale or lease read, for example {@code stale: n3 as of index 1042, term 3, last
+     * contact with the leader 84 ms ago}.
+     */
     static String text(Result result) {
         Response.Relaxed relaxed = result.relaxed();
         boolean leads = relaxed.level() == Freshness.Level.LEASE;
@@ -68,14 +81,20 @@ public final class Consistency {
                 + relaxed.term() + ", " + heard;
     }
 
-    /** Says beside a result on a terminal what it promises less; nothing if that is nothing. */
+    /**
+     * Prints the freshness of a stale or lease read if standard error is a terminal. Prints nothing for a linearizable
+     * read.
+     */
     public static void tell(Shell shell, Result result) {
         if (result != null && result.relaxed() != null && shell.console().errIsTty()) {
             shell.note(text(result));
         }
     }
 
-    /** Adds what {@link #text} says to a row; nothing if the answer is linearizable. */
+    /**
+     * Appends the freshness of a stale or lease read to a result row, as additional columns. Appends nothing for a
+     * linearizable read.
+     */
     public static void describe(Result result, List<Column> columns, List<Object> cells) {
         Response.Relaxed relaxed = result.relaxed();
         if (relaxed == null) {

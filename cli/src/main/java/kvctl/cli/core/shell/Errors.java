@@ -20,7 +20,10 @@ import kvctl.text.ExitCode;
 import kvctl.text.FileError;
 import kvctl.text.UserException;
 
-/** Turns what went wrong into one line, a hint and an exit code: the contract of the README's "Errors". */
+/**
+ * Converts exceptions to a one-line message, a hint and an exit code, as specified under "Exit codes" in
+ * {@code cli/scripts.md}.
+ */
 public final class Errors {
     private final Shell shell;
     private UserException last;
@@ -30,14 +33,14 @@ public final class Errors {
         this.shell = shell;
     }
 
-    /** The error of the command that ran last; null if it had none. {@code expect-error} looks at it. */
+    /** Returns and clears the last reported error, or returns null if there is none. Used by {@code expect-error}. */
     public UserException takeLast() {
         UserException taken = last;
         last = null;
         return taken;
     }
 
-    /** While on, errors are kept for {@link #takeLast} and not printed. */
+    /** Enables or disables muting. While muted, errors are stored for {@link #takeLastError} but not printed. */
     public void mute(boolean on) {
         muted = on;
     }
@@ -45,7 +48,8 @@ public final class Errors {
     /** Prints the error and returns its exit code. */
     public int report(Throwable error) {
         if (error instanceof Console.Closed) {
-            shell.outputClosed(true); // Said as a value, because picocli would swallow an exception here.
+            // Record the broken pipe in a flag, because picocli would swallow an exception thrown here.
+            shell.outputClosed(true);
             return ExitCode.OK.code();
         }
         UserException known = known(error);
@@ -64,12 +68,13 @@ public final class Errors {
         return known.code().code();
     }
 
-    /** The error in our words. */
+    /** Converts any exception to a {@link UserException} with a message and an exit code. */
     public UserException known(Throwable error) {
         if (error instanceof UserException cli) {
             return cli;
         }
-        if (error instanceof Shell.Cancelled || error instanceof InterruptedException) { // By the second Ctrl-C.
+        if (error instanceof Shell.Cancelled || error instanceof InterruptedException) {
+            // A second Ctrl-C interrupts the command's thread.
             return new UserException(ExitCode.INTERRUPTED, "Cancelled.", null);
         }
         if (error instanceof InvalidPathException path) {
@@ -88,7 +93,7 @@ public final class Errors {
         return disk == null ? bug(error) : disk(disk);
     }
 
-    /** A word, a variable or the working folder that can't be the name of a file. */
+    /** Creates the error for an argument, environment variable or working directory that is not a valid file name. */
     private UserException noPath(InvalidPathException error) {
         if (System.getProperty("sun.jnu.encoding", "UTF-8").equalsIgnoreCase("UTF-8")) {
             return new UserException(
@@ -112,7 +117,10 @@ public final class Errors {
         return "set " + variable + "=C.UTF-8";
     }
 
-    /** Where Java has lost the name of the working folder, it finds no file in it. */
+    /**
+     * Returns the error's hint. If it has none and the JVM could not decode the name of the working directory, returns
+     * a hint about the locale, because the JVM then finds no file in that directory.
+     */
     private String hint(UserException error) {
         boolean isToldAlready = error.getCause() instanceof InvalidPathException;
         boolean isLost = !isToldAlready && System.getProperty("user.dir", "").indexOf('\ufffd') >= 0;
@@ -121,7 +129,10 @@ public final class Errors {
                 : error.hint();
     }
 
-    /** Of nodes a KvException would tell; so it is a file, and in the user's hand. */
+    /**
+     * Creates the error for an I/O failure. Network failures arrive as {@code KvException}, so this one concerns a
+     * local file, which the user can fix.
+     */
     private UserException disk(IOException error) {
         String hint = Home.hint(Home.of(shell.console().env()), error);
         return new UserException(ExitCode.CONFIG, FileError.sentence(error), hint, error);
@@ -137,12 +148,18 @@ public final class Errors {
         }
     }
 
-    /** Words of the user are in it, and a terminal would obey their control characters. */
+    /**
+     * Escapes control characters in a message. Messages quote user input, and a terminal would interpret such
+     * characters.
+     */
     private static String safe(String text) {
         return Bytes.shown(Bytes.of(LargeText.abbreviate(text)), true);
     }
 
-    /** Also where only the answer could not be written, or nobody waited for it. */
+    /**
+     * Returns whether a write may have been applied despite the exit code. This includes the cases in which only
+     * printing the result failed or the command stopped waiting.
+     */
     private static boolean mayBeApplied(ExitCode code) {
         return switch (code) {
             case UNKNOWN_OUTCOME, OUTPUT, INTERNAL, INTERRUPTED, TERMINATED -> true;
@@ -169,7 +186,10 @@ public final class Errors {
         return json.close('}').toString();
     }
 
-    /** What nobody expected becomes a report file, because a stack trace on the screen helps nobody who uses kvctl. */
+    /**
+     * Writes the stack trace of an unexpected exception to a report file and returns an internal error that names the
+     * file. A stack trace on the screen would not help the user.
+     */
     private UserException bug(Throwable error) {
         String what = error.toString().lines().findFirst().orElse("");
         String hint = shell.settings().debug() ? null : "run it again with --debug to see where";

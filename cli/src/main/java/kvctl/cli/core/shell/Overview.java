@@ -6,7 +6,10 @@ import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.syntax.CommandTable;
 
-/** What there is at a glance, on one screen of 80x24: the commands to begin with, and the names of all others by group. */
+/**
+ * Prints the top-level help, which fits on an 80x24 screen: the commands for getting started, then the names of all
+ * other commands by group.
+ */
 public final class Overview {
     private static final int WIDTH = 80;
 
@@ -33,10 +36,11 @@ public final class Overview {
         console.flush();
     }
 
-    /** Names of all commands but some, a group on each line. */
+    /** Prints the command names by group, one group per line, omitting the commands in {@code excluded}. */
     public static void groups(Console console, List<String> without) {
         List<String> left = without.stream()
-                .filter(each -> !each.startsWith("cluster ")) // It has many more below it.
+                // Keep "cluster" in the list, because it has many other subcommands.
+                .filter(each -> !each.startsWith("cluster "))
                 .map(each -> each.split(" ")[0])
                 .toList();
         for (CommandTable.Group group : CommandTable.groups()) {

@@ -4,16 +4,18 @@ import kvctl.cli.core.syntax.CommandReader;
 import kvctl.cli.core.syntax.Tokenizer;
 
 /**
- * Where a command stands in a script, for error messages.
+ * The location of a command in a script, for error messages.
  *
- * @param source name of the file, {@code -e}, {@code stdin}, or {@code pasted}
- * @param line of the command's first line, from 1
- * @param text of the command
- * @param parsed its tokens
- * @param at the place in the text that the error is about, from 0
+ * @param source the file name, {@code -e}, {@code stdin} or {@code pasted}
+ * @param line the one-based number of the command's first line
+ * @param text the text of the command
+ * @param parsed the tokenized command
+ * @param offset the zero-based offset in the text to which the error refers
  */
 public record Position(String source, int line, String text, Tokenizer.Line parsed, int at) {
-    /** The place of a command: where something is wrong with its words, else where they begin. */
+    /**
+     * Returns the position of the command's syntax error if it has one, and otherwise the position of its first token.
+     */
     public static Position of(String source, CommandReader.Command command) {
         Tokenizer.Line line = command.parsed();
         int start = line.tokens().isEmpty() ? 0 : line.tokens().get(0).start();
@@ -21,7 +23,10 @@ public record Position(String source, int line, String text, Tokenizer.Line pars
         return new Position(source, command.line(), command.text(), line, at);
     }
 
-    /** The same command, but the error is about this word. */
+    /**
+     * Returns the position of the given argument within this command, or this position if the command has no such
+     * argument.
+     */
     public Position pointTo(String word) {
         for (Tokenizer.Token token : parsed.tokens()) {
             if (token.text().equals(word)) {
@@ -31,7 +36,7 @@ public record Position(String source, int line, String text, Tokenizer.Line pars
         return this;
     }
 
-    /** {@code file:line:column}, both from 1. */
+    /** Formats the position as {@code file:line:column}, with one-based line and column numbers. */
     @Override
     public String toString() {
         int row = line;

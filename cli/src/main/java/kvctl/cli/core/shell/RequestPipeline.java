@@ -12,10 +12,11 @@ import kvctl.client.Result;
 import kvctl.text.UserException;
 
 /**
- * Sends requests while earlier ones have no answer yet. Answers are taken in the order of the requests. Two requests for
- * one key are never under way together, because a client promises no order. After a failure nothing more is sent.
+ * Pipelines requests: sends new ones while earlier ones are in flight, and processes the responses in request order.
+ * Two requests for the same key are never in flight together, because the client does not guarantee their order.
+ * Nothing more is sent after a failure.
  *
- * @param <T> what the caller knows a request by
+ * @param <T> the type of the label by which the caller identifies a request
  */
 public final class RequestPipeline<T> {
     private static final int REQUESTS_MOST = 1_000;
@@ -31,17 +32,21 @@ public final class RequestPipeline<T> {
 
     private record Sent<T>(T name, ByteBuffer key, long bytes, CompletableFuture<Result> answer) {}
 
-    /** @param taker gets each answer that is no failure */
+    /**
+     * Creates an empty pipeline.
+     *
+     * @param resultHandler receives the result of each successful request
+     */
     public RequestPipeline(Connection connection, BiConsumer<T, Result> taker) {
         this.connection = connection;
         this.taker = taker;
     }
 
     /**
-     * Sends a request as soon as there is room for it.
+     * Sends a request, first waiting for earlier responses if the pipeline is full or the key has a request in flight.
      *
-     * @param size bytes that it or its answer takes
-     * @return false if it was not sent, because an earlier one failed
+     * @param size the size in bytes of the request or its response
+     * @return false if the request was not sent because an earlier one failed
      */
     public boolean send(T name, byte[] key, long size, Supplier<CompletableFuture<Result>> request) {
         ByteBuffer ofKey = ByteBuffer.wrap(key);
@@ -57,7 +62,7 @@ public final class RequestPipeline<T> {
         return true;
     }
 
-    /** Waits for all answers. */
+    /** Waits for the responses to all requests in flight. */
     public void end() {
         while (!open.isEmpty()) {
             takeAnswer();
@@ -79,12 +84,12 @@ public final class RequestPipeline<T> {
         taker.accept(first.name(), result);
     }
 
-    /** Of the first request that failed; null: none did. */
+    /** Returns the exception of the first failed request, or null if no request has failed. */
     public RuntimeException failure() {
         return failure;
     }
 
-    /** The first request that failed. */
+    /** Returns the label of the first failed request. */
     public T failed() {
         return failed;
     }

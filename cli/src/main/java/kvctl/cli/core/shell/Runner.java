@@ -4,38 +4,46 @@ import java.util.OptionalInt;
 import java.util.function.Consumer;
 import picocli.CommandLine;
 
-/** Runs command lines: the command tree, for those commands that have others run and stand below it. */
+/**
+ * Runs command lines. Commands that run other commands use this interface to reach the command tree, which is in a
+ * higher layer.
+ */
 public interface Runner {
-    /** Runs one command line, given as words, and reports its error if it has one. Returns the exit code. */
+    /** Runs one command, reports its error if it fails, and returns its exit code. */
     int run(String... words);
 
     /**
-     * Runs {@code put KEY VALUE}, {@code append KEY VALUE} or {@code delete KEY} without the argument parser, which takes longer
-     * than the write.
+     * Runs {@code put KEY VALUE}, {@code append KEY VALUE} or {@code delete KEY} without the argument parser, which
+     * would take longer than the write itself.
      *
-     * @return the exit code; empty if the words are another command, which needs {@link #run}
+     * @return the exit code, or empty if the arguments are any other command and need {@link #run}
      */
     OptionalInt runPlainWrite(String... words);
 
-    /** As {@link #run}, inside of a command that runs, whose settings are the defaults. */
+    /** Runs a command like {@link #run}, but nested in the running command, whose settings serve as the defaults. */
     int runInside(String... words);
 
-    /** Looks whether the words are understood, without running anything. Returns 0 or the exit code of the error. */
+    /**
+     * Parses the arguments without running the command. Returns 0 if they are valid, and otherwise the exit code of the
+     * error.
+     */
     int check(String... words);
 
-    /** Runs the commands of a file, and shows each. Returns 0 or the exit code of the one that failed. */
+    /**
+     * Runs the commands in a script file and echoes each one. Returns 0, or the exit code of the command that failed.
+     */
     int runFile(String file);
 
     /**
-     * Talks to the user on the process's terminal until the user leaves.
+     * Runs the REPL on the process's terminal until the user exits.
      *
-     * @param onStart told before the first prompt how to end it, from any thread
+     * @param onStart called before the first prompt with an action that stops the REPL; any thread may run that action
      */
     void openPrompt(Consumer<Runnable> onStart);
 
-    /** All commands with their options, to be looked at. */
+    /** Returns the picocli tree of all commands and their options, for inspection. */
     CommandLine tree();
 
-    /** The same commands with other streams and settings. */
+    /** Returns a runner for the same commands that uses another shell's streams and settings. */
     Runner on(Shell other);
 }

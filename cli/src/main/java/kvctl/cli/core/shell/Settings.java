@@ -10,27 +10,30 @@ import kvctl.text.Durations;
 import kvctl.text.UserException;
 
 /**
- * The global options as they hold for one command: built-in defaults, under environment variables, under the options of
- * the invocation, under the options of the line.
+ * The effective global options of one command. In increasing order of precedence, they come from the built-in defaults,
+ * environment variables, the options of the kvctl invocation, and the options on the command's own line.
  *
- * @param cluster name of the cluster or {@code host:port}; null if none was named
- * @param timeoutMs most time that the user gives one request, or the whole of a wait; null: nothing was said
- * @param reads how to read; null: nothing was said
- * @param ack when writes are acknowledged; null: nothing was said
+ * @param cluster the cluster name or {@code host:port}; null if not specified
+ * @param timeoutMs the user's timeout for one request or for an entire wait; null if not specified
+ * @param reads the read mode; null if not specified
+ * @param ack the write acknowledgement mode; null if not specified
  */
 public record Settings(String cluster, Access access, Output output, Long timeoutMs, Reads reads, Ack ack) {
     /**
-     * What opens the cluster.
+     * The options that determine which credentials are presented to the cluster.
      *
-     * @param tokenFile holds the token that clusters are shown; null: it is looked for
-     * @param tls folder of the certificates for nodes that were named by address; null: it is looked for
-     * @param onlyData nothing but keys is read and written: the administrator's token stays where it is
+     * @param tokenFile the file that contains the access token; null to look the token up automatically
+     * @param tls the certificate directory for nodes that are specified by address; null to look it up automatically
+     * @param isDataOnly whether the command only reads and writes keys, in which case the admin token is not used
      */
     public record Access(String tokenFile, String tls, boolean onlyData) {}
 
     private static final long REQUEST_MS = 2_000;
 
-    /** Defaults and the environment: {@code KVCTL_CLUSTER, KVCTL_OUTPUT, KVCTL_TIMEOUT, ...}. */
+    /**
+     * Returns the default settings, overridden by environment variables such as {@code KVCTL_CLUSTER},
+     * {@code KVCTL_OUTPUT} and {@code KVCTL_TIMEOUT}.
+     */
     public static Settings of(Map<String, String> env) {
         String output = env.getOrDefault("KVCTL_OUTPUT", "");
         String timeout = env.getOrDefault("KVCTL_TIMEOUT", "");
@@ -67,12 +70,12 @@ public record Settings(String cluster, Access access, Output output, Long timeou
         return output.debug();
     }
 
-    /** Most time for one request. */
+    /** Returns the timeout for one request, in milliseconds. */
     public long requestMs() {
         return timeoutOr(REQUEST_MS);
     }
 
-    /** What the user said, or this. */
+    /** Returns the timeout that the user specified, or {@code defaultMs} if there is none. */
     public long timeoutOr(long ms) {
         return timeoutMs == null ? ms : timeoutMs;
     }
@@ -105,12 +108,15 @@ public record Settings(String cluster, Access access, Output output, Long timeou
         return new Settings(cluster, access, output, ms, reads, ack);
     }
 
-    /** The same for a command that reads or writes one key. */
+    /** Returns a copy of these settings for a command that only reads or writes keys, and so needs no admin token. */
     public Settings forData() {
         return new Settings(cluster, new Access(access.tokenFile(), access.tls(), true), output, timeoutMs, reads, ack);
     }
 
-    /** Null: as the cluster's topology says. The same for the next one. */
+    /**
+     * Returns a copy of these settings with a different read mode. Here and in {@link #withAck}, null selects the
+     * default of the cluster's topology.
+     */
     public Settings withReads(Reads newReads) {
         return new Settings(cluster, access, output, timeoutMs, newReads, ack);
     }
@@ -119,7 +125,7 @@ public record Settings(String cluster, Access access, Output output, Long timeou
         return new Settings(cluster, access, output, timeoutMs, reads, newAck);
     }
 
-    /** The same for another cluster. */
+    /** Returns a copy of these settings for a different cluster. */
     public Settings withCluster(String name) {
         return new Settings(name, access, output, timeoutMs, reads, ack);
     }

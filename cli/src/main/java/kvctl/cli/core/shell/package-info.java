@@ -1,6 +1,6 @@
 /**
- * What every command runs in. {@code Shell} has the streams, the settings and the connection that commands share,
- * {@code Connection} is the client that they talk through, {@code Runner} lets a command run others, and {@code Errors}
- * tells what went wrong.
+ * The environment in which every command runs. {@code Shell} holds the streams, settings and connection that commands
+ * share, {@code Connection} is their client for the cluster, {@code CommandRunner} lets a command run other commands,
+ * and {@code ErrorReporter} reports failures.
  */
 package kvctl.cli.core.shell;
