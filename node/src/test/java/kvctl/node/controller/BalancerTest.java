@@ -11,6 +11,7 @@ import java.util.stream.IntStream;
 import kvctl.protocol.Configuration;
 import org.junit.jupiter.api.Test;
 
+/** Tests that {@link ShardBalancer} produces balanced assignments with the minimum number of shard moves. */
 class BalancerTest {
     @Test
     void G2_withoutGroupsNobodyOwnsAShard() {
@@ -62,14 +63,15 @@ class BalancerTest {
             int shards = 1 + random.nextInt(6);
             int groupCount = 1 + random.nextInt(4);
             List<Configuration.Group> groups = randomGroups(random, groupCount, seed % 2 == 0 ? 1 : 4);
-            int[] before = random.ints(shards, 0, groupCount + 2).toArray(); // 0: nobody, groupCount + 1: gone
+            // 0 is unassigned; groupCount + 1 is a removed group.
+            int[] before = random.ints(shards, 0, groupCount + 2).toArray();
             int[] balanced = Balancer.balance(before, groups);
             assertBalanced(balanced, groups, "seed " + seed);
             assertThat(moves(before, balanced)).as("moves, seed %d", seed).isEqualTo(fewestMoves(before, groups));
         }
     }
 
-    /** Tries every assignment that there is. */
+    /** Returns the minimum number of moves to reach a balanced assignment, by trying every possible assignment. */
     private static int fewestMoves(int[] before, List<Configuration.Group> groups) {
         int fewest = Integer.MAX_VALUE;
         int[] tried = new int[before.length];
@@ -163,7 +165,10 @@ class BalancerTest {
         }
     }
 
-    /** Every shard has a group of the list, and no group is a whole shard off its ideal share. */
+    /**
+     * Returns whether every shard belongs to one of the groups, and every group is less than one shard away from its
+     * ideal share.
+     */
     static boolean isBalanced(int[] shardGroups, List<Configuration.Group> groups) {
         int[] counts = counts(shardGroups, groups.size());
         long weights = groups.stream().mapToLong(Configuration.Group::weight).sum();
@@ -180,7 +185,7 @@ class BalancerTest {
                 .count();
     }
 
-    /** Shards of the groups 1, 2 and so on; others are not counted. */
+    /** Returns the shard counts of the groups with ids 1 to {@code groups}. Shards of other groups are ignored. */
     private static int[] counts(int[] shardGroups, int groups) {
         int[] counts = new int[groups];
         for (int group : shardGroups) {
@@ -195,7 +200,7 @@ class BalancerTest {
         return groups(random.ints(count, 1, maxWeight + 1).toArray());
     }
 
-    /** Groups with the ids 1, 2 and so on. */
+    /** Creates groups with the given weights and with consecutive ids starting at 1. */
     private static List<Configuration.Group> groups(int... weights) {
         return IntStream.rangeClosed(1, weights.length)
                 .mapToObj(id -> new Configuration.Group(id, "g" + id, List.of(1), weights[id - 1]))

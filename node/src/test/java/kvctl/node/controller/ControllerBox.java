@@ -22,11 +22,11 @@ import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
 import kvctl.storage.Tables;
 
-/** One replica of the controller on a disk in memory, fed with entries by hand. */
+/** A test fixture with one controller replica on in-memory storage, to which tests apply log entries directly. */
 public final class ControllerBox {
     static final int NODES = 10;
 
-    /** Entries as they were applied, for other boxes to follow. */
+    /** The entries applied so far, so that other fixtures can replay them. */
     final List<Entry> log = new ArrayList<>();
 
     private final MemoryDisk disk = new MemoryDisk();
@@ -37,7 +37,10 @@ public final class ControllerBox {
     private long lastSaved;
     private long lastRandom;
 
-    /** Groups g1.. with the ids 1.., each with {@code shards / groups} shards in a row or one more. */
+    /**
+     * Creates a controller with the groups g1, g2, ... and the ids 1, 2, .... Each group owns a contiguous range of
+     * {@code shards / groups} shards, or one more.
+     */
     ControllerBox(int shards, int groups) {
         firstGroups = IntStream.rangeClosed(1, groups)
                 .mapToObj(id -> new Configuration.Group(id, "g" + id, List.of(1, 2, 3), 1))
@@ -99,7 +102,7 @@ public final class ControllerBox {
         return replies;
     }
 
-    /** A request that nobody has made before. */
+    /** Creates a reconfiguration request with a fresh request id. */
     Request.Reconfigure request(Change change) {
         return request(0, change);
     }
@@ -112,7 +115,7 @@ public final class ControllerBox {
         return apply(Controller.reconfigure(request(change)));
     }
 
-    /** Makes a change that must not be refused, and carries it out. */
+    /** Applies a change that must be accepted, and completes all of its shard migrations. */
     Configuration complete(Change change) {
         Response response = change(change);
         if (!(response instanceof Response.Reconfigured made)) {
@@ -131,13 +134,13 @@ public final class ControllerBox {
         }
     }
 
-    /** Closes and opens the storage. */
+    /** Simulates a restart by closing and reopening the storage. */
     void restart() {
         storage.close();
         open();
     }
 
-    /** Takes over the other one's state, in chunks. */
+    /** Installs a snapshot of the other fixture's state, transferred in chunks of the given size. */
     void installFrom(ControllerBox other, int chunkBytes) {
         try (StateMachine.Source source = other.controller.openSnapshot()) {
             StateMachine.Sink sink = controller.receiveSnapshot(source.lastIncludedIndex(), source.lastIncludedTerm());
@@ -151,7 +154,7 @@ public final class ControllerBox {
         }
     }
 
-    /** The map, and all that decides on the next change. */
+    /** Returns the encoded shard map and latest configuration, which determine the outcome of the next change. */
     byte[] stateBytes() {
         BytesWriter bytes = new BytesWriter();
         ShardMapCodec.write(bytes, controller.map());
@@ -159,19 +162,19 @@ public final class ControllerBox {
         return bytes.toBytes();
     }
 
-    /** Applies entries that the log does not have. */
+    /** Applies entries without first saving them to the Raft log. */
     void applyUnsaved(List<Entry> entries) {
         storage.apply(() -> controller.apply(entries));
     }
 
-    /** Puts a row under another key. */
+    /** Copies a row to a different key, for which its checksum is invalid. */
     void displace(String table, byte[] from, byte[] to) {
         Tables.Table rows = storage.tables(ShardMap.CONTROLLER).table(table);
         byte[] row = rows.get(from);
         storage.apply(() -> rows.put(to, row));
     }
 
-    /** Flips a bit in a row. */
+    /** Corrupts a row by flipping one bit. */
     void damage(String table, byte[] key) {
         Tables.Table rows = storage.tables(ShardMap.CONTROLLER).table(table);
         byte[] row = rows.get(key).clone();
@@ -179,7 +182,7 @@ public final class ControllerBox {
         storage.apply(() -> rows.put(key, row));
     }
 
-    /** Every row of every table. */
+    /** Returns the bytes of all rows of all tables. */
     byte[] rows() {
         ByteArrayOutputStream rows = new ByteArrayOutputStream();
         try (StateMachine.Source source = controller.openSnapshot()) {

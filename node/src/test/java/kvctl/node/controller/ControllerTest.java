@@ -14,6 +14,10 @@ import kvctl.protocol.ShardMap;
 import kvctl.raft.Entry;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests the {@link Controller} state machine: reconfiguration, migration progress, idempotent retries and corrupt
+ * input.
+ */
 class ControllerTest {
     private final ControllerBox box = new ControllerBox(8, 2);
 
@@ -133,9 +137,9 @@ class ControllerTest {
         box.change(leave("g3"));
         ShardMap before = box.controller().map();
         for (byte[] command : List.of(
-                Controller.moved(3, 2), // of an older configuration
+                Controller.moved(3, 2), // belongs to an older configuration
                 Controller.moved(3, 4),
-                Controller.moved(0, 3), // does not move
+                Controller.moved(0, 3), // this shard is not migrating
                 Controller.moved(4000, 3))) {
             assertThat(box.apply(command)).isEqualTo(new Response.Ok());
         }

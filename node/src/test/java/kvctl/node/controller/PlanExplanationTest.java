@@ -11,10 +11,11 @@ import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import org.junit.jupiter.api.Test;
 
+/** Tests the wording and the numbers of the explanations that {@link PlanExplanation} builds. */
 class PlanExplanationTest {
     private static final Pattern MUST_GET = Pattern.compile("must get (\\d+) shards? .*: (\\d+) move");
 
-    /** Held against every balanced assignment that there is. */
+    /** Checks the shard count in each explanation against a brute-force search of all balanced assignments. */
     @Test
     void whatNewGroupsMustGetIsTheLeastThatTheyCanHave() {
         int said = 0;
@@ -52,7 +53,10 @@ class PlanExplanationTest {
         assertThat(otherwise).isGreaterThan(10);
     }
 
-    /** Fewest shards that groups with an id above {@code old} have in a balanced assignment. */
+    /**
+     * Returns the minimum number of shards that the groups with an id above {@code oldGroupCount} own in any balanced
+     * assignment.
+     */
     private static int least(int shards, int old, List<Configuration.Group> groups) {
         int least = shards;
         int[] tried = new int[shards];

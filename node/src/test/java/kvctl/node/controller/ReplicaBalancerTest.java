@@ -11,6 +11,7 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
+/** Tests that {@link ReplicaBalancer} spreads replicas evenly over nodes with few moves. */
 class ReplicaBalancerTest {
     private static SortedMap<Integer, List<Integer>> groups(List<List<Integer>> nodeIds) {
         SortedMap<Integer, List<Integer>> groups = new TreeMap<>();
@@ -59,7 +60,10 @@ class ReplicaBalancerTest {
                 .hasSize(5);
     }
 
-    /** Any groups on any nodes: sizes as promised, nobody twice in a group, nobody with two more than another. */
+    /**
+     * For random initial placements, checks that group sizes are as documented, no node appears twice in a group, and
+     * replica counts per node differ by at most one.
+     */
     @Test
     void itIsLevelWhateverTheBeginning() {
         Random random = new Random(4);

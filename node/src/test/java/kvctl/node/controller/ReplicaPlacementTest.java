@@ -10,7 +10,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.raft.Members.Member;
 import org.junit.jupiter.api.Test;
 
-/** Nodes and replicas as the controller keeps them. */
+/** Tests how the controller tracks nodes and replica placement. */
 class ReplicaPlacementTest {
     private static final int G1 = 1;
 
@@ -40,7 +40,7 @@ class ReplicaPlacementTest {
         box.restart();
         box.change(place("g1", 1, 2, 3));
         assertThat(replicas(G1).on(3)).as("it may still be a member").isEqualTo(new Member(3, 0));
-        box.apply(Controller.placed(G1, first)); // Of the change before.
+        box.apply(Controller.placed(G1, first)); // A stale report for the previous change.
         assertThat(replicas(G1).isDone()).isFalse();
         box.apply(Controller.placed(G1, replicas(G1).since()));
         assertThat(replicas(G1).before()).isEmpty();
@@ -49,7 +49,10 @@ class ReplicaPlacementTest {
         assertThat(replicas(G1).on(4).replica()).isGreaterThan(first);
     }
 
-    /** With the number that it had it would begin as a founder, and vote without what it has forgotten. */
+    /**
+     * If the node kept its old replica id, it would restart as an initial member and vote without the state that it has
+     * lost.
+     */
     @Test
     void D11_whoLosesItsDiskWhileItIsToGoNeverComesBackAsItWas() {
         box.change(place("g1", 1, 2, 4));
@@ -121,7 +124,7 @@ class ReplicaPlacementTest {
         assertThat(made.why()).isEqualTo("Already done; nothing changed.");
     }
 
-    /** Groups that leave are forgotten when their last shard has gone. */
+    /** A leaving group is removed from the desired membership once its last shard has migrated. */
     @Test
     void aGroupThatIsGoneLeavesNothingInTheRoster() {
         box.complete(join("g3"));

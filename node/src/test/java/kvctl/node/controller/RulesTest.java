@@ -13,7 +13,7 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import org.junit.jupiter.api.Test;
 
-/** What is refused, and in which words. */
+/** Tests which configuration changes the controller rejects, and the exact rejection messages. */
 class RulesTest {
     private static final String NAME_RULE =
             " is not a valid group name: 1 to 63 of A-Z a-z 0-9 . _ - beginning with a letter or a digit.";
@@ -174,7 +174,7 @@ class RulesTest {
         isRefused(change, Response.Code.CONFLICT, message);
     }
 
-    /** Refused when planned and when applied, and nothing is changed by it. */
+    /** Asserts that the change is rejected both as a dry run and when applied, and that the state is unchanged. */
     private void isRefused(Change change, Response.Code code, String message) {
         byte[] before = box.stateBytes();
         assertThat(box.controller().plan(box.request(change))).isEqualTo(refusal(code, message));

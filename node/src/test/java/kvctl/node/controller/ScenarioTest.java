@@ -18,7 +18,10 @@ import kvctl.protocol.ShardMap;
 import kvctl.raft.Entry;
 import org.junit.jupiter.api.Test;
 
-/** MIT 6.5840's shardctrler suite on state machines: ten shards, moves are completed at once. */
+/**
+ * Runs the scenarios of the MIT 6.5840 shardctrler test suite directly against controller state machines, with ten
+ * shards and migrations that complete immediately.
+ */
 class ScenarioTest {
     private static final int SHARDS = 10;
 
@@ -61,7 +64,7 @@ class ScenarioTest {
         box.complete(join("a", "b"));
         for (int shard = 0; shard < SHARDS; shard++) {
             long number = box.controller().newest().number();
-            String group = shard < SHARDS / 2 ? "b" : "a"; // who does not have it
+            String group = shard < SHARDS / 2 ? "b" : "a"; // the group that does not own the shard
             Configuration after = box.complete(move(shard, group));
             assertThat(after.number()).isEqualTo(number + 1);
             for (int pinned = 0; pinned <= shard; pinned++) {
@@ -73,7 +76,10 @@ class ScenarioTest {
         assertThat(box.controller().map().shardGroups()).containsExactly(2, 2, 2, 2, 2, 1, 1, 1, 1, 1);
     }
 
-    /** Each of ten clients joins x + 1000, joins x and leaves x + 1000, and tries again whatever is in conflict. */
+    /**
+     * Each of ten clients joins group x + 1000, joins group x and then removes group x + 1000, retrying any request
+     * that conflicts.
+     */
     @Test
     void basicConcurrentClients() {
         for (int seed = 0; seed < 20; seed++) {
@@ -124,7 +130,7 @@ class ScenarioTest {
                 step++;
             } else if (!(response instanceof Response.Refused refused)
                     || refused.code() != Response.Code.CONFLICT
-                            // the last group has to wait for another one's
+                            // The last group cannot leave until another client's group has joined.
                             && !refused.message().startsWith("No group is left")) {
                 throw new AssertionError(response);
             }
@@ -205,7 +211,10 @@ class ScenarioTest {
         }
     }
 
-    /** Anything goes: changes that fit and that don't, arrivals in time and late, repeats, steering. */
+    /**
+     * Generates a random mix of valid and invalid changes, current and stale migration reports, retries, and migration
+     * control commands.
+     */
     private static List<byte[]> randomCommands(Random random) {
         ControllerBox guide = new ControllerBox(SHARDS, 2);
         List<byte[]> commands = new ArrayList<>();
@@ -269,7 +278,10 @@ class ScenarioTest {
         check("b");
     }
 
-    /** The log again on three machines, each with other batches: what the other servers of the suite are. */
+    /**
+     * Replays the log on three new replicas, each with a different batch size. They represent the other servers of the
+     * MIT suite.
+     */
     private List<ControllerBox> replicas() {
         List<ControllerBox> replicas = new ArrayList<>();
         for (int batch : new int[] {1, 3, 1000}) {
@@ -287,7 +299,10 @@ class ScenarioTest {
         check(box, names);
     }
 
-    /** The suite's check: members exact, no shard of a missing group, shares differ by one at most. */
+    /**
+     * Performs the MIT suite's check: exactly the named groups exist, no shard belongs to a missing group, and shard
+     * counts differ by at most one.
+     */
     private static void check(ControllerBox box, String... names) {
         Configuration newest = box.controller().newest();
         assertThat(newest.groups()).extracting(Configuration.Group::name).containsExactlyInAnyOrder(names);
