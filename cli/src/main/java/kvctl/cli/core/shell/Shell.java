@@ -23,8 +23,8 @@ import kvctl.text.Bytes;
 import kvctl.text.UserException;
 
 /**
- * What the commands of one invocation, one script or one REPL share: streams, settings and the connection.
- * One thread at a time; only {@link #cancel} and {@link #underWay} may be called from others.
+ * The state that the commands of one invocation, script or REPL session share: the streams, the settings and the
+ * cluster connection. Not thread-safe, except that any thread may call {@link #cancel} and {@link #inFlightWrite}.
  */
 public final class Shell implements AutoCloseable {
     private final Console console;
@@ -46,15 +46,24 @@ public final class Shell implements AutoCloseable {
     private volatile boolean cancelled;
     private volatile String underWay;
 
-    /** What a request was answered with, for the timing line of the REPL. */
+    /** The result and latency of a request, for the timing line that the REPL prints. */
     public record Answer(Result result, double ms) {}
 
-    /** @param base what holds where a command line says nothing else */
+    /**
+     * Creates a shell that uses real network clients and the system clock.
+     *
+     * @param baseSettings the settings that apply unless a command line overrides them
+     */
     public Shell(Console console, Settings base) {
         this(console, base, null);
     }
 
-    /** @param given the commands get their clients and their time from this cluster; null: from this machine */
+    /**
+     * Creates a shell.
+     *
+     * @param injectedCluster the cluster that provides the commands' clients and clock; null to use this machine's
+     *     network and clock
+     */
     public Shell(Console console, Settings base, Cluster given) {
         this.given = given;
         this.console = console;
@@ -67,42 +76,49 @@ public final class Shell implements AutoCloseable {
         return console;
     }
 
-    /** The time by which commands wait and measure. */
+    /** Returns the clock that commands must use to wait and to measure time. */
     public Time time() {
         return given == null ? Time.REAL : given;
     }
 
-    /** A new client, which the caller closes. @param nodeId beside which it counts as being; 0: none */
+    /**
+     * Creates a client, which the caller must close.
+     *
+     * @param nodeId the node whose network faults also apply to the client, or 0 for none
+     */
     public KvClient connect(Target target, long timeoutMs, int nodeId) {
         return given == null
                 ? target.connect(timeoutMs, nodeId)
                 : given.client(nodeId == 0 ? null : given.map().nodeName(nodeId), timeoutMs);
     }
 
-    /** The settings of the command that runs. */
+    /** Returns the settings of the running command. */
     public Settings settings() {
         return settings;
     }
 
-    /** What the command prints is a table for people: it was asked for, or nothing was and a terminal shows it. */
+    /**
+     * Returns whether results are printed as a table, either because the user requested one or because the format is
+     * automatic and the output is a terminal.
+     */
     public boolean writesTable() {
         Format format = settings.format();
         return format == Format.TABLE || format == Format.AUTO && console.outIsTty();
     }
 
-    /** What holds where a command line says nothing else. */
+    /** Returns the settings that apply unless a command line overrides them. */
     public Settings base() {
         return base;
     }
 
-    /** From the next command on. */
+    /** Replaces the base settings for subsequent commands. */
     public void base(Settings newBase) {
         base = newBase;
         settings = newBase;
         console.color(newBase.output().color());
     }
 
-    /** Standard input holds commands, so no command may read it. */
+    /** Returns whether standard input supplies the commands, in which case no command may read data from it. */
     public boolean inputIsTaken() {
         return inputIsTaken;
     }
@@ -111,7 +127,7 @@ public final class Shell implements AutoCloseable {
         inputIsTaken = true;
     }
 
-    /** Commands come from the REPL, which goes on after them. */
+    /** Returns whether the commands come from the REPL, so that the process keeps running after each one. */
     public boolean isRepl() {
         return isRepl;
     }
@@ -125,7 +141,7 @@ public final class Shell implements AutoCloseable {
         isRepl = false;
     }
 
-    /** Who is told of the lines of the REPL; null: nobody. */
+    /** Returns the listener for the lines entered in the REPL, or null if there is none. */
     public TypedLines typedLines() {
         return typedLines;
     }
@@ -134,7 +150,7 @@ public final class Shell implements AutoCloseable {
         typedLines = listener;
     }
 
-    /** Where the running command stands in its script; null outside scripts. */
+    /** Returns the position of the running command in its script, or null outside a script. */
     public Position position() {
         return position;
     }
@@ -143,7 +159,7 @@ public final class Shell implements AutoCloseable {
         position = newPosition;
     }
 
-    /** The results have no reader any more: what follows need not run. */
+    /** Returns whether the reader of the output has exited, in which case the remaining commands need not run. */
     public boolean isOutputClosed() {
         return outputClosed;
     }
@@ -156,57 +172,74 @@ public final class Shell implements AutoCloseable {
         return errors;
     }
 
-    /** A line beside the result, for humans; {@code --quiet} drops it. */
+    /** Prints an informational line to standard error, unless {@code --quiet} is set. */
     public void note(String text) {
         if (!settings.quiet()) {
             console.note(console.paintErr(Color.DIM, text));
         }
     }
 
-    /** Shows a command before it runs. */
+    /** Echoes a command to standard error before it runs. */
     public void echo(String command) {
         console.note(console.paintErr(
                 Color.DIM,
                 "> " + Bytes.shown(Bytes.of(LargeText.abbreviate(command).strip()), true)));
     }
 
-    /** A result of rows and columns, in the format that was chosen. @param kind names it, see {@link Rows#many} */
+    /**
+     * Opens a writer for a tabular result in the selected output format.
+     *
+     * @param kind the name of the result; see {@link RowWriter#forRows}
+     */
     public Rows rows(String kind, Column... columns) {
         return Rows.many(console, settings.output(), kind, columns);
     }
 
-    /** A result of exactly one row, see {@link Rows#one}. */
+    /** Opens a writer for a result with exactly one row; see {@link RowWriter#forSingleRow}. */
     public Rows row(String kind, Column... columns) {
         return Rows.one(console, settings.output(), kind, columns);
     }
 
-    /** A row that only says what was done: {@code --quiet} drops it, unless a format was asked for. */
+    /**
+     * Opens a writer for a row that only confirms what a command did. {@code --quiet} discards the row unless an output
+     * format was requested.
+     */
     public Rows done(String kind, Column... columns) {
         boolean isTold = !settings.quiet() || settings.format() != Format.AUTO;
         return isTold ? row(kind, columns) : Rows.nowhere();
     }
 
-    /** What is done has no raw form, and when it is done it is too late to refuse that. @param kind as of its rows */
+    /**
+     * Fails if the output format is {@code raw}, which a confirmation row does not support. Call this before making a
+     * change, because afterwards it is too late to reject the command.
+     *
+     * @param kind the name of the command's result
+     */
     public void refuseRaw(String kind) {
-        rows(kind); // Writes nothing.
+        rows(kind); // Creating the writer validates the format and writes nothing.
     }
 
-    /** Called once the words of a command are understood, before it runs. */
+    /** Applies a command's settings. Called after its arguments are parsed and before it runs. */
     public void apply(Settings ofCommand) {
         settings = ofCommand;
         console.color(ofCommand.output().color());
     }
 
-    /** The commands go to a cluster of this machine that runs somebody's own program. */
+    /**
+     * Returns whether the selected cluster is a local one that runs an external program instead of kvctl's own nodes.
+     */
     public boolean isOfPrograms() {
         try {
             return ProgramHostDir.isIn(Target.find(console().env(), settings()).dir());
         } catch (UserException e) {
-            return false; // Who needs the cluster says that there is none.
+            return false; // A command that needs the cluster reports the missing cluster itself.
         }
     }
 
-    /** Refuses a command or an option that no program has. */
+    /**
+     * Rejects the named command or option if the cluster runs an external program, because only kvctl's own store
+     * supports it.
+     */
     public void requireStore(String name) {
         if (isOfPrograms()) {
             throw UserException.usage(
@@ -216,15 +249,19 @@ public final class Shell implements AutoCloseable {
     }
 
     /**
-     * The connection to the cluster that the settings name; opened at the first use, kept while the name stays. It is
-     * for what concerns the cluster as a whole, and reaches every node wherever the client was put.
+     * Returns the connection to the cluster that the settings name. It is opened on first use and reused while the
+     * cluster name is unchanged. It serves cluster-wide operations and reaches every node, even if the data client is
+     * co-located with a partitioned node.
      */
     public Connection connection() {
         connection = current(connection, 0);
         return connection;
     }
 
-    /** The connection for reading and writing keys: beside the node where the client was put, if it was. */
+    /**
+     * Returns the connection for reading and writing keys. It is co-located with a node if {@link #colocateClient}
+     * selected one.
+     */
     public Connection client() {
         if (place == 0) {
             return connection();
@@ -244,7 +281,7 @@ public final class Shell implements AutoCloseable {
         return next;
     }
 
-    /** The next command looks for its cluster anew, and its client is beside no node. */
+    /** Closes the connections and clears the co-located node. The next command looks up its cluster again. */
     public void disconnect() {
         placeAt(0);
         if (connection != null) {
@@ -253,12 +290,17 @@ public final class Shell implements AutoCloseable {
         }
     }
 
-    /** How a command begins that is to go to this shell's cluster. */
+    /**
+     * Returns the start of a command line that addresses this shell's cluster: {@code kvctl} or {@code kvctl -c NAME}.
+     */
     public String kvctl() {
         return base.cluster() == null ? "kvctl" : "kvctl -c " + Words.quoted(base.cluster());
     }
 
-    /** Puts the client that reads and writes keys beside a node; 0: beside none. */
+    /**
+     * Co-locates the client that reads and writes keys with a node, so that the node's network faults also apply to it.
+     * A node id of 0 ends the co-location.
+     */
     public void placeAt(int nodeId) {
         place = nodeId;
         if (placed != null) {
@@ -267,9 +309,10 @@ public final class Shell implements AutoCloseable {
         }
     }
 
-    /** Waits until it completes or {@link #cancel} is called. */
+    /** Waits until the future completes or {@link #cancel} is called. */
     <T> T await(CompletableFuture<T> future) {
-        CompletableFuture<T> mine = future.copy(); // So that a cancelled wait does not touch the request itself.
+        // Wait on a copy, so that cancelling the wait does not cancel the request.
+        CompletableFuture<T> mine = future.copy();
         running = mine;
         try {
             if (cancelled) {
@@ -293,7 +336,7 @@ public final class Shell implements AutoCloseable {
         }
     }
 
-    /** Sleeps, or until {@link #cancel} is called. */
+    /** Sleeps for the given time, or until {@link #cancel} is called. */
     public void pause(long ms) {
         CompletableFuture<Void> never = new CompletableFuture<>();
         running = never;
@@ -314,7 +357,7 @@ public final class Shell implements AutoCloseable {
         }
     }
 
-    /** As {@link Poll#until}, unless {@link #cancel} is called meanwhile. */
+    /** Polls like {@link Poll#until}, but aborts if {@link #cancel} is called. */
     public <T, E extends Exception> T poll(
             long limitMs, long everyMs, Poll.Look<T, E> look, Predicate<? super T> isEnough) throws E {
         return Poll.until(time(), limitMs, everyMs, look, isEnough, ms -> {
@@ -323,15 +366,20 @@ public final class Shell implements AutoCloseable {
         });
     }
 
-    /** As above, until that is so. @return false if it was not in time */
+    /**
+     * Polls until the condition is true, and aborts if {@link #cancel} is called.
+     *
+     * @return false if the timeout expired first
+     */
     public <E extends Exception> boolean poll(long limitMs, long everyMs, Poll.Look<Boolean, E> isSo) throws E {
         return poll(limitMs, everyMs, isSo, is -> is);
     }
 
     /**
-     * Tries every so often until it succeeds. Throws what it failed with when that does not pass, or the time is over.
+     * Retries an operation at a fixed interval until it succeeds. Rethrows the last failure if it is not retryable or
+     * the timeout has expired.
      *
-     * @param attempt is given the last failure; null at first
+     * @param attempt the operation, which receives the previous failure, or null on the first attempt
      */
     public <T> T retry(
             long limitMs, long everyMs, Predicate<RuntimeException> mayPass, Function<RuntimeException, T> attempt) {
@@ -350,7 +398,7 @@ public final class Shell implements AutoCloseable {
         }
     }
 
-    /** Ends the running command soon; any thread. */
+    /** Requests cancellation of the running command. May be called from any thread. */
     public void cancel() {
         cancelled = true;
         CompletableFuture<?> future = running;
@@ -359,12 +407,12 @@ public final class Shell implements AutoCloseable {
         }
     }
 
-    /** Forgets a {@link #cancel}: what the user types next has not been cancelled. */
+    /** Clears the flag set by {@link #cancel}, so that it does not affect the user's next command. */
     public void uncancel() {
         cancelled = false;
     }
 
-    /** A new line begins: the options of the last one do not hold any more. */
+    /** Restores the base settings at the start of a command line, discarding the options of the previous line. */
     public void begin() {
         settings = base;
         console.color(base.output().color());
@@ -374,14 +422,17 @@ public final class Shell implements AutoCloseable {
         return cancelled;
     }
 
-    /** Thrown where a command waits when it is cancelled. */
+    /** Thrown from a blocking call when the running command is cancelled. */
     public static final class Cancelled extends RuntimeException {
         Cancelled() {
             super("Cancelled.", null, false, false);
         }
     }
 
-    /** Names the write that is sent and not answered, for a process that ends now; null if there is none. */
+    /**
+     * Returns a description of the write that is in flight, or null if there is none. A terminating process uses it to
+     * report that the outcome is unknown.
+     */
     public String underWay() {
         return underWay;
     }
@@ -390,7 +441,7 @@ public final class Shell implements AutoCloseable {
         underWay = what;
     }
 
-    /** The last answer since the last call; null if there was none. */
+    /** Returns and clears the result of the last request, or returns null if there was none since the previous call. */
     public Answer takeAnswer() {
         Answer taken = lastAnswer;
         lastAnswer = null;

@@ -10,8 +10,9 @@ import kvctl.text.ExitCode;
 import org.jline.utils.Signals;
 
 /**
- * Ctrl-C, SIGTERM and the terminal's hang-up while a load runs: the first ends the load, which then says what it
- * measured, the second ends the process. In the REPL signals are the REPL's, and it cancels the running command.
+ * Handles SIGINT (Ctrl-C), SIGTERM and SIGHUP while a workload runs. The first signal stops the workload, which then
+ * reports its results, and the second terminates the process. In the REPL no handlers are installed, because the REPL
+ * handles signals by cancelling the running command.
  */
 public final class StopSignal implements AutoCloseable {
     private static final int HUNG_UP = 129;
@@ -30,7 +31,10 @@ public final class StopSignal implements AutoCloseable {
         }
     }
 
-    /** A terminal that closes often says so twice, and nobody is left there who could be impatient. */
+    /**
+     * Installs the handler for a signal. A repeated SIGHUP does not terminate the process, because a closing terminal
+     * often sends it twice and no user is left waiting.
+     */
     private void take(String signal, int exitCode) {
         before.put(signal, Signals.register(signal, () -> {
             if (!code.compareAndSet(0, exitCode) && exitCode != HUNG_UP) {
@@ -39,7 +43,7 @@ public final class StopSignal implements AutoCloseable {
         }));
     }
 
-    /** The exit code for how it was stopped; 0 if it was not. */
+    /** Returns the exit code for the signal or cancellation that requested the stop, or 0 if none did. */
     public int code() {
         int signalled = code.get();
         return signalled == 0 && shell.isCancelled() ? ExitCode.INTERRUPTED.code() : signalled;
@@ -49,12 +53,21 @@ public final class StopSignal implements AutoCloseable {
         return code() != 0;
     }
 
-    /** Waits for it. @return false if nobody asked for it in that time */
+    /**
+     * Waits for a stop request.
+     *
+     * @return false if no stop was requested within the timeout
+     */
     public boolean await(long ms) {
-        return Poll.until(ms, STEP_MS, this::isAsked) || isAsked(); // The second Ctrl-C ends a wait between two looks.
+        // Check again, because a second Ctrl-C can interrupt the wait between two polls.
+        return Poll.until(ms, STEP_MS, this::isAsked) || isAsked();
     }
 
-    /** Waits until the future is done, in whatever way. @return false if the time is over first, or somebody asked to stop */
+    /**
+     * Waits until the future completes, normally or exceptionally.
+     *
+     * @return false if the timeout expires or a stop is requested first
+     */
     public boolean await(CompletableFuture<?> future, long ms) {
         Time time = shell.time();
         long startNs = time.nowNs();

@@ -19,19 +19,20 @@ import kvctl.text.Tokens;
 import kvctl.text.UserException;
 
 /**
- * A cluster that commands can talk to.
+ * The addresses and credentials of a cluster that commands can connect to.
  *
- * @param name of the cluster, or the address that the user gave
- * @param clusterId that its nodes must have; empty if not known
- * @param addresses {@code host:port} of its nodes
- * @param dir its state on this machine; null if the user gave addresses
- * @param credentials what its nodes are shown
+ * @param name the cluster name, or the addresses that the user specified
+ * @param clusterId the cluster id that the nodes must report; empty if unknown
+ * @param addresses the {@code host:port} addresses of the nodes
+ * @param dir the cluster's directory on this machine; null if the user specified addresses
+ * @param credentials the credentials to present to the nodes
  */
 public record Target(String name, String clusterId, List<String> addresses, ClusterDir dir, Credentials credentials) {
     /**
-     * The cluster that the settings name, or {@code host:port[,host:port...]}; else the cluster of this machine.
+     * Resolves the cluster that the settings specify by name or as {@code host:port[,host:port...]}. Defaults to the
+     * local cluster.
      *
-     * @throws UserException if there is no such cluster, or no such file with a token
+     * @throws UserException if the cluster does not exist or the token file cannot be read
      */
     public static Target find(Map<String, String> env, Settings settings) {
         String asked = settings.cluster();
@@ -66,13 +67,13 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
             String hint = Home.hint(Home.of(env), e.getCause());
             throw new UserException(ExitCode.CONFIG, FileError.sentence(e.getCause()), hint, e);
         } catch (InvalidPathException e) {
-            throw e; // Errors knows what to do about it.
+            throw e; // ErrorReporter has a specific message for this exception.
         } catch (IllegalArgumentException e) {
             throw UserException.usage(e.getMessage(), null);
         }
     }
 
-    /** What the user named goes before what was found. */
+    /** Overrides the discovered credentials with the token file and certificate directory that the user specified. */
     private static Credentials given(Settings settings, Credentials found) {
         String file = settings.access().tokenFile();
         try {
@@ -87,8 +88,8 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
     }
 
     /**
-     * For nodes that were named by address: of the environment, which is that of a node in its container, else of the cluster of
-     * this machine that has it.
+     * Finds the credentials for nodes that are specified by address. They come from environment variables, which are
+     * set inside a node's container, or else from the local cluster that has the address.
      */
     private static Credentials credentials(Map<String, String> env, String address, boolean admin) {
         String token = Tokens.first(env.getOrDefault("KVCTL_TOKEN", ""));
@@ -104,7 +105,10 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
         return dir == null ? Credentials.NONE : dir.credentials(dir.endpoints(), admin);
     }
 
-    /** The only cluster of this machine needs no look at its processes; of several the one that runs is meant. */
+    /**
+     * Returns the default local cluster. If only one exists, it is chosen without inspecting its processes; if several
+     * exist, the running one is chosen.
+     */
     private static ClusterDir current(Path home) {
         File[] dirs = home.resolve("clusters").toFile().listFiles();
         ClusterDir only = null;
@@ -125,7 +129,7 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
         return only;
     }
 
-    /** It is a cluster of this machine, and no process of it runs. */
+    /** Returns whether this is a local cluster with no running process. */
     public boolean isDown() {
         try {
             return dir != null && !dir.running();
@@ -138,7 +142,11 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
         return connect(timeoutMs, 0);
     }
 
-    /** @param place node beside which the client counts as being; 0: none */
+    /**
+     * Creates a client for this cluster.
+     *
+     * @param colocatedNodeId the node whose network faults also apply to the client, or 0 for none
+     */
     public KvClient connect(long timeoutMs, int place) {
         return KvClient.builder()
                 .at(place)

@@ -2,14 +2,14 @@ package kvctl.cli.core.shell;
 
 import kvctl.cli.core.syntax.Tokenizer;
 
-/** Is told of each line that is typed at the prompt. */
+/** A listener that is notified of each command line entered in the REPL. */
 public interface TypedLines {
-    /** It was typed, and runs next. */
+    /** Called after a line is entered and before it runs. */
     void begins();
 
-    /** @param code with which it ended */
+    /** Called after a line has run, with its exit code. */
     void ended(String text, Tokenizer.Line line, int code);
 
-    /** The prompt ends. */
+    /** Called when the REPL exits. */
     void left();
 }

@@ -12,7 +12,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.UsageMessageSpec;
 
-/** How a command is used: what it does, examples, then the grammar. */
+/** Prints the help of a command: its summary, then examples, then its syntax. */
 public final class Usage {
     private static final int WIDTH_LEAST = 60;
     private static final int WIDTH_MOST = 100;
@@ -20,7 +20,7 @@ public final class Usage {
 
     private Usage() {}
 
-    /** Prints the help of one command; for the root what there is at a glance. */
+    /** Prints the help of one command, or the overview for the root command. */
     public static int show(Shell shell, CommandSpec about) {
         try {
             if (about == about.root()) {
@@ -29,18 +29,19 @@ public final class Usage {
                 print(shell, about);
             }
             return 0;
-        } catch (Console.Closed e) { // Picocli would print it, since no command has thrown it.
+        } catch (Console.Closed e) {
+            // Handle the broken pipe here. It was not thrown by a command, so picocli would print it.
             return shell.errors().report(e);
         }
     }
 
-    /** Prints all commands with what they do, and the global options. */
+    /** Prints all commands with their summaries, followed by the global options. */
     public static int showAll(Shell shell, CommandSpec root) {
         print(shell, root);
         return 0;
     }
 
-    /** Prints the commands of a group with what they do. */
+    /** Prints the commands of one help group with their summaries. */
     public static int showGroup(Shell shell, CommandSpec root, CommandTable.Group group) {
         fit(shell, root);
         Ansi ansi = shell.console().colorsOut() ? Ansi.ON : Ansi.OFF;
@@ -65,12 +66,13 @@ public final class Usage {
         shell.console().flush();
     }
 
-    /** Puts the parts of the help into our order: examples first. */
+    /** Configures the sections of a command's help so that the examples come first. */
     public static void arrange(CommandSpec about) {
         boolean isRoot = about == about.root();
         UsageMessageSpec usage = about.usageMessage();
         if (usage.description().length > 1) {
-            usage.description(String.join(" ", usage.description())); // Lines end where the terminal does.
+            // Join the lines so that they wrap at the terminal width.
+            usage.description(String.join(" ", usage.description()));
         }
         usage.abbreviateSynopsis(true).synopsisHeading("Usage: ").footerHeading("Examples:%n");
         usage.commandListHeading("%nCommands:%n");
@@ -108,7 +110,7 @@ public final class Usage {
                                 : "\nGlobal options (-c, -o, --timeout, ...): kvctl help --all\n");
     }
 
-    /** All commands, each group below its purpose. */
+    /** Renders all commands by group, with each group's purpose as its heading. */
     private static String groups(CommandLine.Help help) {
         StringBuilder out = new StringBuilder();
         CommandTable.groups().forEach(group -> out.append(group(help, group)).append('\n'));
@@ -133,12 +135,18 @@ public final class Usage {
         return out.toString();
     }
 
-    /** The text beside a column of that width, in lines as long as a terminal has room for. */
+    /**
+     * Wraps text to the terminal width with a hanging indent of {@code indent} columns. Output that is not a terminal
+     * is not wrapped.
+     */
     public static String wrapped(Shell shell, String text, int left) {
         return shell.console().outIsTty() ? beside(text, shell.console().columns() - left, left) : text;
     }
 
-    /** The last column stays empty: some terminals begin a line behind it. */
+    /**
+     * Wraps text with a hanging indent. The last column is left empty, because some terminals insert a line break after
+     * a full line.
+     */
     private static String beside(String text, int room, int left) {
         return String.join("\n" + " ".repeat(left), TextWidth.wrapped(text, room - 1));
     }

@@ -19,25 +19,25 @@ import kvctl.protocol.Txn;
 import kvctl.text.Bytes;
 
 /**
- * A write to one key, whoever asks for it, and how it tells what it did.
+ * A write to a single key, shared by all commands that write, together with the code that prints its result.
  *
- * @param version see {@link kvctl.client.KvClient#writeAsync}
- * @param value null for a delete
- * @param id repeats the write of that id; null for a new request
- * @param ack when it is acknowledged; null: as the cluster's topology says
- * @param ttlMs of a put or cas, until the key ends; 0: it has no end
+ * @param version the expected version; see {@link kvctl.client.KvClient#writeAsync}
+ * @param value the value, or null for a delete
+ * @param id the request id of an earlier write to retry, or null for a new request
+ * @param ack the acknowledgement mode, or null for the default of the cluster's topology
+ * @param ttlMs the TTL for a put or CAS, or 0 if the key does not expire
  */
 public record Write(Op op, byte[] key, long version, byte[] value, RequestId id, Ack ack, long ttlMs) {
-    /** A write that gives the key no end. */
+    /** Creates a write without a TTL. */
     public Write(Op op, byte[] key, long version, byte[] value, RequestId id, Ack ack) {
         this(op, key, version, value, id, ack, 0);
     }
 
     /**
-     * What {@code put KEY VALUE}, {@code append KEY VALUE} or {@code delete KEY} asks for: to parse that would take longer than
-     * the cluster does.
+     * Recognizes {@code put KEY VALUE}, {@code append KEY VALUE} and {@code delete KEY} without the argument parser,
+     * which would take longer than the write itself.
      *
-     * @return null: the words are something else, or have something about them that only the command can tell
+     * @return the write, or null if the arguments are another command or need the full command's validation
      */
     public static Write typed(Shell shell, String... words) {
         Op op = words.length == 3 ? Op.PUT : Op.DELETE;
@@ -58,13 +58,13 @@ public record Write(Op op, byte[] key, long version, byte[] value, RequestId id,
                 : new Write(op, key, 0, value, null, shell.settings().ack());
     }
 
-    /** The put or cas as a transaction, since only that can give a key an end. */
+    /** Converts the put or CAS to a transaction, because only transactions can set a TTL. */
     Txn txn() {
         Txn.Write put = Txn.Write.put(key, value, ttlMs);
         return op == Op.CAS ? Txn.when(Txn.Condition.version(key, version)).then(put) : Txn.of(put);
     }
 
-    /** Sends it, waits, and tells the result. */
+    /** Sends the write, waits for the response and prints the result. */
     public int run(Shell shell) {
         return report(shell, op.word(), shell.client().write(this));
     }
@@ -73,10 +73,10 @@ public record Write(Op op, byte[] key, long version, byte[] value, RequestId id,
         return report(shell, verb, key, result);
     }
 
-    /** Tells the result of a write to this key. */
+    /** Prints the result of a write to the given key. */
     public static int report(Shell shell, String verb, byte[] key, Result result) {
         Format format = shell.settings().format();
-        if (format == Format.AUTO || format == Format.RAW) { // A write has no bytes to show.
+        if (format == Format.AUTO || format == Format.RAW) { // A write has no value to print in the raw format.
             ok(shell, what(result));
             return 0;
         }
@@ -105,7 +105,10 @@ public record Write(Op op, byte[] key, long version, byte[] value, RequestId id,
         return 0;
     }
 
-    /** A write has nothing to say that a script needs, so where no format was asked for it speaks only on a terminal. */
+    /**
+     * Prints the "ok" line of a write, but only on a terminal. Scripts do not need it, and can request an output format
+     * to get the result.
+     */
     public static void ok(Shell shell, String what) {
         if (shell.console().outIsTty() && !shell.settings().quiet()) {
             shell.console().line((shell.console().paint(Color.GREEN, "ok") + "  " + what).stripTrailing());

@@ -8,9 +8,15 @@ import java.util.ArrayList;
 import java.util.List;
 import kvctl.protocol.SizeText;
 
-/** Takes commands out of lines: each line is one, unless it goes on behind a backslash or in an open quote. */
+/**
+ * Reads commands from a stream of lines. Each line is one command, unless a trailing backslash or an open quote
+ * continues it on the next line.
+ */
 public final class CommandReader {
-    /** Enough for a value of the maximum size in which every byte is written as a six-character escape. */
+    /**
+     * The size limit for one command. It is enough for a value of the maximum size in which every byte is written as a
+     * six-character escape.
+     */
     private static final int MAX_COMMAND_BYTES = 25 << 20;
 
     private static final int SEGMENT_CHARS = 64 << 10;
@@ -28,20 +34,20 @@ public final class CommandReader {
     private int at;
 
     /**
-     * One command; a blank line and a comment are one without words.
+     * One command of the input. A blank line or a comment is a command without tokens.
      *
-     * @param text with a line feed where it goes on in the next line
-     * @param line number of its first line, from 1
-     * @param start its place in a text whose lines end with one character, from 0
+     * @param text the source text, with a line feed wherever it continues on the next line
+     * @param line the one-based number of its first line
+     * @param start its zero-based offset in the input, counting each line terminator as one character
      */
     public record Command(String text, int line, int start, Tokenizer.Line parsed) {
-        /** More lines have to come. */
+        /** Returns whether the command continues on a line that has not been read. */
         public boolean isOpen() {
             return parsed.state() == Tokenizer.State.OPEN_QUOTE || parsed.state() == Tokenizer.State.CONTINUED;
         }
     }
 
-    /** A command exceeds the size limit. The reader cannot continue after it. */
+    /** Thrown when a command exceeds the size limit. The reader cannot continue after it. */
     public static final class TooLongException extends IOException {
         private static final long serialVersionUID = 1;
 
@@ -52,7 +58,7 @@ public final class CommandReader {
             this.line = line;
         }
 
-        /** Returns the number of the command's first line, from 1. */
+        /** Returns the one-based number of the command's first line. */
         public int line() {
             return line;
         }
@@ -67,7 +73,10 @@ public final class CommandReader {
         this.maxCommandBytes = maxCommandBytes;
     }
 
-    /** The next command, which is open if the lines end in it; null if there is none. */
+    /**
+     * Returns the next command, or null at the end of the input. The command is incomplete if the input ends in the
+     * middle of it.
+     */
     public Command next() throws IOException {
         int first = line + 1;
         commandBytes = 0;
@@ -85,7 +94,7 @@ public final class CommandReader {
                 openQuote = mayEndQuote(openQuote, c) ? 0 : openQuote;
                 append((char) c, first);
             }
-            if (openQuote == 0) { // A long text is split again only where its quote may end.
+            if (openQuote == 0) { // Tokenize a long quoted text again only after a line that may close the quote.
                 command = parse(first);
                 if (!command.isOpen()) {
                     break;
@@ -102,7 +111,7 @@ public final class CommandReader {
         return command;
     }
 
-    /** Returns whether the character may end the open quote or hide its end. */
+    /** Returns whether the character may close the open quote, or may escape or imitate a closing quote. */
     private static boolean mayEndQuote(char quote, int c) {
         return c == quote || quote == '"' && c == '\\' || c >= '\u2018' && c <= '\u201f';
     }
@@ -148,7 +157,10 @@ public final class CommandReader {
         return new Command(text, firstLine, at, Tokenizer.split(text));
     }
 
-    /** All commands of a text, at least one; behind its last line feed there is an empty one. */
+    /**
+     * Splits a text into its commands. The result has at least one element, and a trailing line feed is followed by an
+     * empty command.
+     */
     public static List<Command> all(String text) {
         CommandReader reader = new CommandReader(new BufferedReader(new StringReader(text + "\n")), Long.MAX_VALUE);
         List<Command> all = new ArrayList<>();
@@ -157,7 +169,7 @@ public final class CommandReader {
                 all.add(each);
             }
         } catch (IOException e) {
-            throw new UncheckedIOException(e); // Text in memory can be read.
+            throw new UncheckedIOException(e); // Reading from a string cannot fail.
         }
         return all;
     }

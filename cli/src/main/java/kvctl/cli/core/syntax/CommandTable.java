@@ -7,43 +7,53 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * All that is known of a command beside what it does when it runs. Who adds one adds a line here; the tree of commands, help,
- * suggestions, the page, recordings and {@code cli/commands.md} are made from it. A text that is read once, without reflection,
- * when somebody first asks.
+ * The registry of all commands and their metadata. Every new command needs a row here. The command tree, help,
+ * suggestions, the web UI, recordings and {@code cli/commands.md} are all derived from it. The table is a text block
+ * that is parsed once, on first use and without reflection.
  */
 public final class CommandTable {
-    /** What a command does to a cluster. */
+    /** The effect that a command has on a cluster. */
     public enum Effect {
-        /** Nothing. */
+        /** The command does not modify the cluster. */
         READS,
-        /** It changes keys or files, or tidies up behind itself: the next command need not wait for anything. */
+        /** The command modifies keys or files, or cleans up after itself, so the next command does not have to wait. */
         WRITES,
-        /** It changes who runs, who leads or what is broken: a script has to wait for what comes of it. */
+        /**
+         * The command changes which nodes run, which nodes lead or which faults are active, so a script must wait for
+         * the consequences.
+         */
         CHANGES,
-        /** It breaks links, disks or clocks, which nodes notice only after a while. */
+        /** The command injects link, disk or clock faults, which nodes detect only after a delay. */
         BREAKS,
-        /** Shards or replicas are on their way when it ends. */
+        /** The command starts shard or replica migrations that may still be running when it returns. */
         MOVES;
 
-        /** A script that goes on at once finds something else than a person does. */
+        /**
+         * Returns whether the effect takes time to settle, so that a script that continues immediately sees a different
+         * state than an interactive user would.
+         */
         public boolean takesTime() {
             return this == CHANGES || this == BREAKS || this == MOVES;
         }
     }
 
     /**
-     * Below the first line of each group a line for each command, in the order of the help; those below another command stand below
-     * its line, moved in:
+     * The command table. Each help group has a header line, followed by one line per command in help order. Subcommands
+     * are indented below their parent:
      *
      * <pre>
-     *   name  {@link Effect}  class  use  : what other tools call it / what they call it where its group has been typed
-     *   &gt; what a beginner types first : what that does
+     *   name  {@link Effect}  class  tag  : names in other tools / names in other tools after the parent command
+     *   &gt; starter command for beginners : its description
      * </pre>
      *
-     * The class is one of {@code kvctl.cli}; a star behind it says that the command, with those below it, needs kvctl's own nodes
-     * and no program will do. The use is empty, or {@code page}: it may be run on the page of {@code ui}, too; {@code
-     * person}: it is for who sits at the prompt, so no recording has it; {@code class}: the same, and a script goes on if
-     * the cluster did not play along; or {@code plain}: any format will do, as it has nothing to show.
+     * <p>The class name is relative to {@code kvctl.cli}. A trailing star means that the command and its subcommands
+     * need kvctl's own nodes and do not work with an external program. The optional tag is one of:
+     * <ul>
+     * <li>{@code page}: the command may also be run from the web UI;
+     * <li>{@code person}: the command is for interactive use and is left out of recordings;
+     * <li>{@code class}: like {@code person}, and a script continues even if the cluster did not behave as expected;
+     * <li>{@code plain}: the command prints no result, so it accepts every output format.
+     * </ul>
      */
     private static final String TABLE = """
             = start : clusters of this machine, and this command itself
@@ -185,14 +195,14 @@ public final class CommandTable {
             """;
 
     /**
-     * A command.
+     * The metadata of one command.
      *
-     * @param name with the command before it if it stands below one: {@code cluster up}
-     * @param type name of its class, as {@code data.Get}
-     * @param needsStore it is refused for a cluster of somebody's own program
-     * @param use {@code page}, {@code person}, {@code class}, {@code plain} or nothing
-     * @param elsewhere what other tools call it
-     * @param elsewhereBelow what they call it where the first of its two words has been typed
+     * @param name the full name, which for a subcommand includes its parent, as in {@code cluster up}
+     * @param className the name of the command's class relative to {@code kvctl.cli}, such as {@code command.data.Get}
+     * @param requiresBuiltInStore whether the command is rejected for a cluster that runs an external program
+     * @param tag {@code page}, {@code person}, {@code class}, {@code plain} or the empty string
+     * @param synonyms the names that other tools use for the command
+     * @param subcommandSynonyms the names that other tools use for the subcommand after its parent command
      */
     public record Row(
             String name,
@@ -202,42 +212,54 @@ public final class CommandTable {
             String use,
             List<String> elsewhere,
             List<String> elsewhereBelow) {
-        /** It ends by itself and is about what the page shows. */
+        /**
+         * Returns whether the web UI may run the command. Such a command terminates by itself and concerns what the web
+         * UI displays.
+         */
         public boolean isForPage() {
             return use.equals("page");
         }
 
-        /** It shows something to who sits there, or asks. */
+        /**
+         * Returns whether the command is meant for an interactive user, because it displays something or prompts for
+         * input.
+         */
         public boolean isForPerson() {
             return use.equals("person") || isForClass();
         }
 
-        /** An audience is waiting for the next line of the script, whatever came of this one. */
+        /**
+         * Returns whether the command is part of a lecture, so that a script continues with its next line even if this
+         * one fails.
+         */
         public boolean isForClass() {
             return use.equals("class");
         }
 
-        /** What it has done is told in rows, which have no raw form; and then it is too late to refuse that. */
+        /**
+         * Returns whether {@code -o raw} must be rejected before the command runs. Its result has no raw form, and
+         * after the change it would be too late to fail.
+         */
         public boolean refusesRaw() {
             return effect.takesTime() && !use.equals("plain");
         }
 
-        /** Its name where it stands. */
+        /** Returns the command's name without its parent command. */
         public String word() {
             return name.substring(name.indexOf(' ') + 1);
         }
     }
 
     /**
-     * Commands that people look for in the same place.
+     * A group of related commands in the help.
      *
-     * @param name one word
-     * @param purpose what they are for
-     * @param commands names of those that stand below no other one
+     * @param name the group's one-word name
+     * @param purpose a short description of what the commands are for
+     * @param commands the names of the group's top-level commands
      */
     public record Group(String name, String purpose, List<String> commands) {}
 
-    /** What a beginner needs first: a command as it is typed, and what it does. */
+    /** A command that the help overview recommends to beginners, with its description. */
     public record First(String typed, String does) {}
 
     private static final List<Group> GROUPS = new ArrayList<>();
@@ -301,12 +323,12 @@ public final class CommandTable {
         return ROWS.values();
     }
 
-    /** The commands that a beginner needs first. */
+    /** Returns the commands that the help overview recommends to beginners. */
     public static List<First> first() {
         return FIRST;
     }
 
-    /** Those that stand below a command. */
+    /** Returns the subcommands of the named command. */
     public static List<Row> below(String name) {
         List<Row> below = new ArrayList<>();
         for (Row row : ROWS.values()) {
@@ -317,12 +339,12 @@ public final class CommandTable {
         return below;
     }
 
-    /** A command has this name, and stands below no other one. */
+    /** Returns whether a top-level command with this name exists. */
     public static boolean has(String name) {
         return name.indexOf(' ') < 0 && ROWS.containsKey(name);
     }
 
-    /** What is known of the command that these words begin with; null: they begin with none. */
+    /** Returns the metadata of the command or subcommand that the arguments start with, or null if there is none. */
     public static Row of(String... words) {
         Row below = words.length < 2 ? null : ROWS.get(words[0] + " " + words[1]);
         return below != null || words.length == 0 ? below : ROWS.get(words[0]);

@@ -2,11 +2,14 @@ package kvctl.cli.core.syntax;
 
 import kvctl.text.Confusables;
 
-/** Characters in a word that nobody sees, and that make another word of it. Stateless. */
+/** Detects invisible characters, which make an argument differ from what the user sees. Stateless. */
 public final class InvisibleCharacters {
     private InvisibleCharacters() {}
 
-    /** What is unseen in the word, said as the end of a sentence about it; null: nothing is. */
+    /**
+     * Describes an invisible character in the text as a clause such as "it contains an invisible ...", or returns null
+     * if there is none.
+     */
     public static String in(String word) {
         if (word.endsWith("\r")) {
             return "it ends with a carriage return (U+000D), as in a script with Windows line ends"
@@ -21,7 +24,10 @@ public final class InvisibleCharacters {
         return null;
     }
 
-    /** Joiners are none: emojis and words of some languages need them. */
+    /**
+     * Returns whether the character is invisible. Zero-width joiners and non-joiners do not count, because emoji and
+     * some languages need them.
+     */
     static boolean isInvisible(char c) {
         return c == 0xad
                 || c == 0x200b

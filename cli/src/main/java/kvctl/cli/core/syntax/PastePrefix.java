@@ -1,20 +1,23 @@
 package kvctl.cli.core.syntax;
 
-/** What stands in front of a command that was copied from a terminal, a slide or a list, and is none of its words. Stateless. */
+/**
+ * Detects the prompt, list number or bullet that precedes a command pasted from a terminal, a slide or a list.
+ * Stateless.
+ */
 public final class PastePrefix {
-    /** What the prompts of shells end with. */
+    /** The characters with which shell prompts end. */
     private static final String SIGNS = "$%>#\u276f\u00bb";
 
     private static final String BULLETS = "*-\u2013\u2022\u00b7\u25cf\u25aa\u2023\u25e6\u27a4\u279c";
 
-    /** So many words at most may be a prompt: {@code 1. [anna@host ~]$}. */
+    /** The maximum number of tokens in a pasted prompt, as in {@code 1. [anna@host ~]$}. */
     private static final int MOST = 3;
 
     private PastePrefix() {}
 
     /**
-     * How many words are certainly not the command's: a prompt of our own, {@code kvctl}, and a sign, a number or a bullet
-     * before that. At least one word is left.
+     * Returns the number of leading tokens that are certainly not part of the command: kvctl's own REPL prompt, the
+     * word {@code kvctl}, and a shell prompt, number or bullet before that word. At least one token always remains.
      */
     public static int before(String... words) {
         int first = ownPrompt(words);
@@ -26,7 +29,7 @@ public final class PastePrefix {
         return first;
     }
 
-    /** It may be a prompt, a number or a bullet in front of a command. */
+    /** Returns whether the token could be a shell prompt, a list number or a bullet. */
     public static boolean isMark(String word) {
         if (word.isEmpty()) {
             return false;
@@ -38,12 +41,15 @@ public final class PastePrefix {
                 || digits > 0 && word.chars().limit(digits).allMatch(c -> c >= '0' && c <= '9');
     }
 
-    /** As those of commands and options are. */
+    /** Returns whether the token looks like a command or option name. */
     private static boolean isName(String word) {
         return word.length() > 1 && word.chars().allMatch(c -> c >= 'a' && c <= 'z' || c == '-');
     }
 
-    /** How many words are {@code demo 3/3 s16/16 !1> }, {@code demo (not connected)> }, {@code ...> } or {@code kvctl> }. */
+    /**
+     * Returns the number of leading tokens that form a kvctl REPL prompt: {@code demo 3/3 s16/16 !1> },
+     * {@code demo (not connected)> }, {@code ...> } or {@code kvctl> }.
+     */
     private static int ownPrompt(String... words) {
         boolean isOurs = words.length > 3 && isRatio(words[1], 0) && words[2].startsWith("s") && isRatio(words[2], 1);
         for (int i = 0; i < words.length - 1 && i < 6; i++) {
@@ -56,7 +62,7 @@ public final class PastePrefix {
         return 0;
     }
 
-    /** From there on it is {@code 3/3}, or {@code 3/3>}. */
+    /** Returns whether the token, starting at index {@code from}, has the form {@code 3/3} or {@code 3/3>}. */
     private static boolean isRatio(String word, int from) {
         int slash = word.indexOf('/');
         int end = word.endsWith(">") ? word.length() - 1 : word.length();

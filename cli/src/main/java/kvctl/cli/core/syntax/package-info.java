@@ -1,6 +1,5 @@
 /**
- * The words of a command line. {@code CommandTable} lists all commands, by name, with what others have to know of each.
- * {@code Tokenizer} splits a line into words, {@code Words} writes them so that they can be typed again, and finds the one that was
- * meant.
+ * The syntax of command lines. {@code CommandTable} lists all commands with their metadata, {@code Tokenizer} splits a
+ * line into tokens, and {@code CliText} quotes arguments and suggests corrections for typos.
  */
 package kvctl.cli.core.syntax;
