@@ -8,24 +8,29 @@ import kvctl.text.Bytes;
 import kvctl.text.Confusables;
 
 /**
- * The one grammar of command lines in the REPL, in {@code -e}, in scripts and on stdin.
+ * Splits command lines into tokens. The same grammar applies in the REPL, to {@code -e}, in scripts and on standard
+ * input.
  *
- * <p>Words are separated by blanks. A bare word is literal: backslashes, {@code !}, {@code |}, {@code $} and quotes inside
- * it stand for themselves. A word that begins with {@code '} goes to the next {@code '} and everything in it is literal.
- * A word that begins with {@code "} knows {@code \n \t \r \0 \\ \" \xHH} (a byte) and backslash-u with four hex digits;
- * both kinds of quotes may also follow {@code --option=}, and one another as in a shell: {@code 'it'\''s'} is {@code it's}.
- * {@code #} at the beginning of a word starts a comment. A backslash at the end of a line, and an open quote, continue on the
- * next line. The bare word {@code \|} ends the command: the rest of the line is for the shell.
+ * <p>Tokens are separated by whitespace. An unquoted token is literal: backslashes, {@code !}, {@code |}, {@code $} and
+ * quotes inside it have no special meaning. A token that starts with {@code '} extends to the next {@code '} and is
+ * also literal. A token that starts with {@code "} supports the escapes {@code \n \t \r \0 \\ \" \xHH} (one byte) and
+ * backslash-u with four hex digits. Both kinds of quotes may also follow {@code --option=}, and may be concatenated as
+ * in a POSIX shell: {@code 'it'\''s'} is {@code it's}. A {@code #} at the start of a token begins a comment. A trailing
+ * backslash or an open quote continues the command on the next line. The unquoted token {@code \|} ends the command,
+ * and the rest of the line is passed to the system shell.
  *
- * <p>What is pasted from slides and mails has blanks of other widths, which are blanks here too, and fences around it, which
- * are no commands. Quotes and dashes that count for nothing, and invisible characters, are refused by name where they seem to
- * count for something; in quotes all of them are text.
+ * <p>Text pasted from slides and emails gets special treatment. Unicode spaces count as whitespace, and Markdown code
+ * fences are ignored. Typographic quotes, typographic dashes and invisible characters are rejected, with an error that
+ * names the character, where they could be mistaken for syntax. Inside quotes they are all ordinary text.
  *
- * <p>A byte written as {@code \xHH} that is not ASCII becomes the lone surrogate U+DCHH, which {@link Bytes#of} turns
- * back into that byte.
+ * <p>A non-ASCII byte written as {@code \xHH} is represented by the unpaired surrogate U+DCHH, which {@link Bytes#of}
+ * converts back to that byte.
  */
 public final class Tokenizer {
-    /** Twice the largest value, so that a value that is somewhat too large still gets the error that states its size. */
+    /**
+     * The length limit for a token. It is twice the maximum value size, so that a value that is somewhat too large
+     * still gets the error that states its size.
+     */
     private static final int MAX_WORD_CHARS = 2 * Limits.VALUE_MAX_BYTES;
 
     private static final int MAX_WORDS = 250_000;
@@ -35,39 +40,41 @@ public final class Tokenizer {
     private static final String ODD_QUOTE =
             " is not a quote here: write ' or \" instead; if it belongs to the word, put the word in quotes";
 
-    /** Programs make them of {@code -} and {@code --}. */
+    /** The Unicode dashes that word processors substitute for {@code -} and {@code --}. */
     public static final String ODD_DASHES = "\u2010\u2011\u2012\u2013\u2014\u2015\u2212\uff0d";
 
     /**
-     * One word.
+     * One token of a command line.
      *
-     * @param text what it stands for
-     * @param start where it begins in the source, from 0
-     * @param end where it ends, exclusive
-     * @param quote the quote that it is written with, 0 if it is bare
+     * @param text the token's value, with quotes and escapes resolved
+     * @param start the zero-based offset at which the token starts in the source
+     * @param end the offset at which the token ends, exclusive
+     * @param quote the token's opening quote character, or 0 if it is unquoted
      */
     public record Token(String text, int start, int end, char quote) {}
 
-    /** Why more input is needed, or not. */
+    /** Indicates whether a command line is complete, needs more input or is invalid. */
     public enum State {
-        /** The command is whole. */
+        /** The command is complete. */
         COMPLETE,
-        /** A quote is open. */
+        /** A quote has not been closed. */
         OPEN_QUOTE,
         /** The last line ends with a backslash. */
         CONTINUED,
-        /** There is an error; {@code problem} says which. */
+        /** The line has a syntax error, which {@code Line.error} describes. */
         BAD
     }
 
     /**
-     * @param problem what is wrong, null unless {@code BAD}
-     * @param problemAt where, from 0
-     * @param comment where the comment begins, -1 if there is none
-     * @param pipe the shell's part behind {@code \|}, null if there is none
+     * A tokenized command line.
+     *
+     * @param error the description of the syntax error; null unless the state is {@code INVALID}
+     * @param errorOffset the zero-based offset of the syntax error or the unclosed quote
+     * @param commentOffset the offset at which a comment starts, or -1 if there is none
+     * @param pipe the system shell command after {@code \|}, or null if there is none
      */
     public record Line(State state, List<Token> tokens, String problem, int problemAt, int comment, String pipe) {
-        /** What the words stand for. */
+        /** Returns the values of the tokens as an argument array. */
         public String[] words() {
             String[] words = new String[tokens.size()];
             for (int i = 0; i < words.length; i++) {
@@ -91,7 +98,10 @@ public final class Tokenizer {
         this.source = source;
     }
 
-    /** Splits a command, which may hold line feeds where it was continued. Never throws. */
+    /**
+     * Tokenizes a command, which may contain line feeds where it was continued. Never throws; syntax errors are
+     * reported in the result.
+     */
     public static Line split(String source) {
         Tokenizer tokenizer = new Tokenizer(source);
         tokenizer.run();
@@ -131,7 +141,7 @@ public final class Tokenizer {
         }
     }
 
-    /** The line in front of a piece of code or behind it, as {@code ```sh}. */
+    /** Returns whether the current line is a Markdown code fence, such as {@code ```sh}. */
     private boolean isFence() {
         if (!tokens.isEmpty() || !source.startsWith(FENCE, at)) {
             return false;
@@ -163,7 +173,7 @@ public final class Tokenizer {
         }
     }
 
-    /** A backslash at the end of a line. */
+    /** Returns whether the current character is a backslash at the end of a line. */
     private boolean isContinuation() {
         return source.charAt(at) == '\\' && (at + 1 == source.length() || source.charAt(at + 1) == '\n');
     }
@@ -227,8 +237,9 @@ public final class Tokenizer {
     }
 
     /**
-     * The place of a long dash among those that a word begins with, if it seems to be an option; else -1. What no letter
-     * follows may be a number.
+     * Returns the index of the first typographic dash among a token's leading dashes if the token looks like an option,
+     * and -1 otherwise. Dashes that are not followed by a letter are accepted, because they may be the sign of a
+     * number.
      */
     private static int oddDash(String text, int start) {
         int end = start;
@@ -240,7 +251,10 @@ public final class Tokenizer {
         return end < text.length() && Character.isLetter(text.charAt(end)) ? odd : -1;
     }
 
-    /** Why a word that had its quotes taken off by a shell is no option; null if it does not seem to be one. */
+    /**
+     * Returns an error message if an argument from the system shell looks like an option but starts with a typographic
+     * dash, and null otherwise. An argument that contains whitespace must have been quoted, so it is accepted.
+     */
     public static String oddOption(String word) {
         int odd = oddDash(word, 0);
         boolean hadQuotes = word.chars().anyMatch(Tokenizer::isBlank);
@@ -260,7 +274,7 @@ public final class Tokenizer {
         return source.startsWith("--", start) && source.charAt(at - 1) == '=' && source.indexOf('=', start) == at - 1;
     }
 
-    /** Reads pieces as long as one follows another. */
+    /** Reads a sequence of adjacent quoted segments into the current token. */
     private void readQuoted(char quote) {
         for (char next = quote; next != 0; ) {
             readPiece(next);
@@ -268,7 +282,7 @@ public final class Tokenizer {
         }
     }
 
-    /** The quote that begins the next piece; 0 if the word is whole. */
+    /** Returns the quote character that opens the next segment of the token, or 0 if the token is complete. */
     private char nextPiece(char closed) {
         char before = closed;
         while (source.startsWith("\\'", at)) {
@@ -280,7 +294,8 @@ public final class Tokenizer {
             return 0;
         }
         char next = source.charAt(at);
-        if ((next == '\'' || next == '"') && next != before) { // In other languages two of a kind are one that is text.
+        if ((next == '\'' || next == '"') && next != before) {
+            // A doubled quote is rejected, because in other languages it is an escape for a literal quote.
             return next;
         }
         bad("a space is missing after the closing quote", at);
@@ -379,13 +394,16 @@ public final class Tokenizer {
         return Character.isWhitespace(c) || Character.isSpaceChar(c);
     }
 
-    /** It is read as it stands, without quotes. */
+    /** Returns whether the text is tokenized as a single, unchanged token without being quoted. */
     static boolean isBare(String word) {
         List<Token> tokens = split(word).tokens();
         return tokens.size() == 1 && tokens.get(0).text().equals(word);
     }
 
-    /** What looks like the end of the quote that is opened there, and is none; null if nothing does. */
+    /**
+     * Returns the name of the first typographic quote after the unclosed quote at index {@code open}, or null if there
+     * is none. The user probably meant it as the closing quote.
+     */
     public static String oddEnd(String text, int open) {
         for (int i = open; i < text.length(); i++) {
             if (ODD_QUOTES.indexOf(text.charAt(i)) >= 0) {

@@ -3,7 +3,10 @@ package kvctl.cli.core.syntax;
 import java.util.Collection;
 import kvctl.text.Bytes;
 
-/** Words of a command line: quoting them so that the tokenizer reads them back, and finding the nearest known one. */
+/**
+ * Text utilities for the CLI: quotes arguments so that the tokenizer reads them back unchanged, and suggests
+ * corrections for typos.
+ */
 public final class Words {
     private static final int NODES_MOST = 10;
 
@@ -11,7 +14,7 @@ public final class Words {
 
     private Words() {}
 
-    /** The word as a user would have to type it. */
+    /** Quotes and escapes an argument, if necessary, so that it can be typed on a kvctl command line. */
     public static String quoted(String word) {
         if (word.chars().allMatch(Words::isPlain) && Tokenizer.isBare(word) && !hasBytes(word)) {
             return word;
@@ -41,7 +44,10 @@ public final class Words {
         return out.append('"').toString();
     }
 
-    /** The place holds a byte that is no text, as the tokenizer of command lines writes it. */
+    /**
+     * Returns whether the character at the index is an unpaired surrogate with which the tokenizer represents a byte
+     * that is not valid UTF-8.
+     */
     public static boolean isByte(String word, int at) {
         char c = word.charAt(at);
         return c >= 0xdc80 && c <= 0xdcff && (at == 0 || !Character.isHighSurrogate(word.charAt(at - 1)));
@@ -60,23 +66,26 @@ public final class Words {
         return !Character.isWhitespace(c) && !Character.isISOControl(c) && c != '\'' && c != '"' && c != '\\';
     }
 
-    /** {@code 1 group}, {@code 2 groups}. */
+    /** Formats a count with a singular or plural noun, such as {@code 1 group} or {@code 2 groups}. */
     public static String count(int number, String what) {
         return number + " " + what + (number == 1 ? "" : "s");
     }
 
-    /** What to say of a node that is not there. */
+    /** Returns the error message for an unknown node name, with a suggestion if a similar name exists. */
     public static String noNode(String typed, Collection<String> nodes) {
         return "There is no node '" + typed + "'." + didYouMean(typed, nodes);
     }
 
-    /** {@code nodes: n1, n2, n3}, and no more than ten of them. */
+    /** Formats a list of at most ten node names, such as {@code nodes: n1, n2, n3}. */
     public static String nodes(Collection<String> names) {
         return "nodes: " + String.join(", ", names.stream().limit(NODES_MOST).toList())
                 + (names.size() > NODES_MOST ? " and " + (names.size() - NODES_MOST) + " more" : "");
     }
 
-    /** {@code " Did you mean 'x'?"}, or nothing: n2 is no typing error for n4, and might be killed. */
+    /**
+     * Returns {@code " Did you mean 'x'?"}, or an empty string if no known name is similar. Names that differ only in
+     * their digits are never suggested: n4 is not a typo for n2, and the user might kill the wrong node.
+     */
     public static String didYouMean(String typed, Collection<String> known) {
         String near = nearest(typed, known);
         return near == null || near.replaceAll("[0-9]", "").equals(typed.replaceAll("[0-9]", ""))
@@ -84,7 +93,10 @@ public final class Words {
                 : " Did you mean '" + near + "'?";
     }
 
-    /** The known word nearest to what was typed, or null if none is near enough to be meant. */
+    /**
+     * Returns the known name with the smallest edit distance to the input, or null if none is close enough to be a
+     * likely typo.
+     */
     public static String nearest(String typed, Collection<String> known) {
         String best = null;
         int bestDistance = Math.max(1, typed.length() / 3) + 1;
@@ -99,8 +111,9 @@ public final class Words {
     }
 
     /**
-     * Returns the number of insertions, deletions, replacements and swaps of neighbours between two words (optimal string alignment).
-     * If their lengths are very different, returns the upper bound, which needs no table.
+     * Returns the edit distance between two strings, counting insertions, deletions, substitutions and transpositions
+     * of adjacent characters (optimal string alignment). If their lengths are very different, returns an upper bound
+     * without building the table.
      */
     public static int distance(String a, String b) {
         if (Math.abs(a.length() - b.length()) > MAX_LENGTH_DIFFERENCE) {

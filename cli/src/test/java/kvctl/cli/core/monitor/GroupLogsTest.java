@@ -8,9 +8,9 @@ import kvctl.protocol.NodeSight.Replica;
 import kvctl.protocol.NodeSight.Stretch;
 import org.junit.jupiter.api.Test;
 
-/** Which entries of several logs count, and which will be overwritten. */
+/** Tests how {@link GroupLogs} determines which log entries are committed and which will be overwritten. */
 class GroupLogsTest {
-    /** @param terms of the entries from 1 on */
+    /** Creates a replica whose log entries have the given terms, starting at index 1. */
     private static Replica replica(String role, long term, long commitIndex, int... terms) {
         List<Stretch> stretches = new ArrayList<>();
         for (int i = 0; i < terms.length; i++) {

@@ -16,14 +16,17 @@ import kvctl.cluster.local.ProgramHostDir;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A message log is read from any place, in both directions, and while it grows. */
+/** Tests reading a message log from any position, in both directions, and while it grows. */
 class MessageFilesTest {
     @TempDir
     Path folder;
 
     private final List<Long> seen = new ArrayList<>();
 
-    /** Its time is ten times its number; lines differ in length, so that they meet the ends of chunks anywhere. */
+    /**
+     * Returns a log line whose timestamp is ten times its number. The lines vary in length, so that chunk boundaries
+     * fall at different offsets within them.
+     */
     private static String line(long number) {
         return line(number, "n1", "beat", "arrived");
     }

@@ -9,6 +9,7 @@ import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
 import org.junit.jupiter.api.Test;
 
+/** Tests that {@link NodeResolver} uses the current shard map of the cluster. */
 final class NodeResolverTest {
     @Test
     void anOpenPromptKnowsNodesThatOthersHaveAdded() throws Exception {

@@ -21,6 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
+/** Tests how node selectors are resolved, and the survey and outage calculations that use the same node statuses. */
 class NodeSelectorTest {
     private static final Topology FIVE = Topology.parse("five.yaml", """
             cluster: five
@@ -47,7 +48,7 @@ class NodeSelectorTest {
         assertThat(select("leader(g1)", "leader(g2)")).containsExactly("n2", "n5");
     }
 
-    /** Keys by shard: "b" is in the first half, which g1 has, "a" in the second. */
+    /** Key "b" hashes to the first half of the shards, which g1 owns, and key "a" hashes to the second half. */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',

@@ -10,9 +10,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Output that is escaped in slices equals output that is escaped at once. */
+/** Tests that escaping a large value in slices gives the same output as escaping it all at once. */
 final class LargeTextTest extends AtFakeNode {
-    /** Thirteen bytes, so that slices end at different offsets within its characters. */
+    /** A repeating unit of thirteen bytes, so that slice boundaries fall at different offsets within its characters. */
     private static final String UNIT = "\1\"é€😀\tx";
 
     private static final int COUNT = 50_000;

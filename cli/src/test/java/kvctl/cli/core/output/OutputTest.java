@@ -14,6 +14,7 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.junit.jupiter.api.Test;
 
+/** Tests the output formats, table layout, colour selection and terminal escaping. */
 final class OutputTest {
     private static final byte[] BINARY = {(byte) 0xff, 'a', '\n'};
     private final TestConsole streams = new TestConsole();
@@ -84,7 +85,7 @@ final class OutputTest {
         return streams.out();
     }
 
-    /** {@code stty size} says 0 in some terminals. */
+    /** Covers terminals for which {@code stty size} reports a width of 0. */
     @Test
     void aTerminalOfUnknownWidthIsTakenForOneOf80Columns() {
         streams.onTerminal();
@@ -101,7 +102,7 @@ final class OutputTest {
         return streams.out();
     }
 
-    /** jq 1.6 and JavaScript make 4611686018427387904 of this one. */
+    /** jq 1.6 and JavaScript round the seed in this test to 4611686018427387904. */
     @Test
     void numbersThatProgramsWouldRoundAreThereAsTextToo() {
         Json json = new Json().open('{').name("seed").number((1L << 62) + 1);
@@ -110,7 +111,7 @@ final class OutputTest {
                         "{\"seed\":4611686018427387905,\"seed_text\":\"4611686018427387905\",\"a\":9007199254740992}");
     }
 
-    /** Else it would be read back as bytes. */
+    /** Text that starts with {@code base64:} must be encoded too, or an import would decode it as binary data. */
     @Test
     void aTextInCsvThatLooksLikeBase64IsWrittenInIt() {
         Shell shell = shell(Format.CSV);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
+/** Tests the display width of Unicode text, truncation and word wrapping. */
 final class TextWidthTest {
     @Test
     void lettersAndSymbolsTakeTheColumnsThatTerminalsGiveThem() {

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Where the commands of a script go after {@code cluster use}. */
+/** Tests which cluster a script's commands are sent to after {@code cluster use}. */
 class ChoiceOfClusterTest {
     private final TestConsole kv = new TestConsole();
     private final FakeNode first = new FakeNode();

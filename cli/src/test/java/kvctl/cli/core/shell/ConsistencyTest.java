@@ -9,7 +9,10 @@ import kvctl.cli.AtFakeNode;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** How users ask for less consistency, and that they are told what they got. */
+/**
+ * Tests the options that request weaker consistency, and that the output reports the guarantee that was actually
+ * provided.
+ */
 final class ConsistencyTest extends AtFakeNode {
     private static final String STALE = "stale: solo as of index 1, term 3, last contact with the leader 84 ms ago\n";
 
@@ -33,7 +36,8 @@ final class ConsistencyTest extends AtFakeNode {
     void C10_aStaleReadSaysWhatItStandsOn() {
         assertRun("1", "", "get", "a", "--read", "stale");
         assertRun("1", "", "get", "a", "--read", "linearizable", "--from", "solo");
-        assertRun("1", "", "get", "a", "--from", "leader-of:'a,b'"); // One node, and a key with a comma.
+        // This selects a single node, because the comma is part of the quoted key.
+        assertRun("1", "", "get", "a", "--from", "leader-of:'a,b'");
         kv.run("get", "a", "--read", "stale:500ms", "-o", "json");
         assertThat(kv.out())
                 .endsWith(",\"index\":1,\"read\":\"stale\",\"node\":\"solo\",\"term\":3,\"heard_ms\":84}\n");

@@ -9,6 +9,7 @@ import kvctl.cli.core.syntax.Tokenizer.State;
 import kvctl.text.Bytes;
 import org.junit.jupiter.api.Test;
 
+/** Tests the command-line grammar: quoting, escapes, comments, continuation lines, pipes and pasted text. */
 final class TokenizerTest {
     @Test
     void bareWordsAreLiteral() {
@@ -81,7 +82,7 @@ final class TokenizerTest {
         assertThat(tokens).extracting(Tokenizer.Token::end).containsExactly(3, 10, 13);
     }
 
-    /** Whatever words there are: quoted and joined, they come back. */
+    /** Checks that random arguments are unchanged after they are quoted, joined and tokenized. */
     @Test
     void quotedWordsComeBack() {
         for (long seed = 0; seed < 2_000; seed++) {
@@ -108,7 +109,7 @@ final class TokenizerTest {
         }
     }
 
-    /** Whatever is typed: no exception, and places lie inside the text. */
+    /** Checks that random input never causes an exception and that all token offsets lie within the text. */
     @Test
     void anyTextIsSplitOrRefused() {
         String alphabet = "ab '\"\\#|\nxu0f=-";
@@ -153,7 +154,10 @@ final class TokenizerTest {
         assertThat(line.problem()).contains(problem);
     }
 
-    /** What shells and their tools make of {@code it's here}; they have no other way to put a quote into single ones. */
+    /**
+     * Covers the forms in which shells and their tools quote {@code it's here}, since they cannot escape a quote inside
+     * single quotes.
+     */
     @Test
     void quotesMayFollowEachOtherAsInAShell() {
         assertThat(words("put k 'it'\\''s here' x")).containsExactly("put", "k", "it's here", "x");
@@ -163,7 +167,7 @@ final class TokenizerTest {
         assertBad("put k 'it''s'", 10, "a space is missing after the closing quote");
     }
 
-    /** Slides, mails and web pages have blanks of other widths. */
+    /** Covers the Unicode spaces that occur in text pasted from slides, emails and web pages. */
     @Test
     void blanksOfAllKindsAreBlanks() {
         assertThat(words("put\u00a0city\u3000Delhi\u2009")).containsExactly("put", "city", "Delhi");
