@@ -1,36 +1,37 @@
 /**
- * Commands that read or write all keys of a cluster: {@code backup}, {@code restore} and {@code cluster verify}.
+ * The commands that read or write all keys of a cluster: {@code backup}, {@code restore} and {@code cluster verify}.
  *
- * <h2>Why a backup fits together</h2>
+ * <h2>Consistency of a backup</h2>
  *
- * <p>The node that leads a shard keeps it as it was at one moment ({@code kvctl.node.kv.ShardView}), and gives that out
- * page by page while writes go on. Pages of a scan would each be of another moment, and to read again until nothing has
- * changed never ends under load. If the node is lost, the shard begins again, also in the file. Each shard has a moment
- * of its own: between shards there are no transactions that could be torn.
+ * <p>The leader of a shard opens a point-in-time snapshot ({@code kvctl.node.kv.ShardView}) and serves it page by page
+ * while writes continue. A scan would not work: each page would reflect a different moment, and rereading until nothing
+ * has changed never terminates under load. If the node fails, the backup of that shard restarts, and so does its
+ * section in the file. Each shard has its own snapshot time, which is safe because no transaction spans shards.
  *
- * <h2>What a restore brings</h2>
+ * <h2>What is restored</h2>
  *
- * <p>Keys, values, and the time that each key had left, which counts from the restore on.
- * Shards are found anew by the keys, so that groups and the number of shards may be
- * others. All shards continue above a {@link kvctl.node.VersionFloor}, and each restored key takes a new version, so no
- * version or fencing token from before the restore is valid for it. What was remembered for repeated writes is not in it, so a write of before that is repeated
- * with its {@code --request-id} counts as new. The file is read to its end and checked before the first key is written.
- * A key that exists stays as it is, for it was written since; that also lets an interrupted restore be done again
- * ({@code --missing}).
+ * <p>A restore loads the keys, their values and their remaining TTLs, which count from the time of the restore. Each
+ * key is mapped to its shard again, so the target cluster may have different groups and a different number of shards.
+ * All shards continue above a {@link kvctl.node.VersionFloor}, and each restored key gets a new version, so no version
+ * or fencing token from before the restore is valid for it. A backup does not contain the deduplication state, so an
+ * earlier write that is retried with its {@code --request-id} counts as a new write. The whole file is read and
+ * verified before the first key is written. An existing key is left unchanged, because it was written after the backup;
+ * this also allows an interrupted restore to be repeated ({@code --missing}).
  *
- * <h2>The file</h2>
+ * <h2>File format</h2>
  *
- * <p>The line {@code kvctl backup}, then parts: u32 length of the body, u32 CRC32C over the part's number (u64, from 0)
- * and the body, the body. Its first byte is the kind, numbers are varints and texts have their length before them, as
- * in the protocol:
+ * <p>The file starts with the line {@code kvctl backup}, followed by blocks. A block consists of the length of its body
+ * (u32), a CRC32C (u32) over the block's index (u64, from 0) and its body, and the body itself. The first byte of the
+ * body is the block type. As in the wire protocol, numbers are varints and strings are length-prefixed.
  *
- * <table>
- *   <caption>Parts</caption>
- *   <tr><td>1 head</td><td>format (1), name of the cluster, release that wrote it, when (ms since 1970), number of shards</td></tr>
- *   <tr><td>2 shard</td><td>its number, its version. What came of it before, if anything, does not count</td></tr>
- *   <tr><td>3 rows</td><td>of that shard: key, value, version, up to the end of the part</td></tr>
- *   <tr><td>4 end</td><td>nothing. A file without it was cut off</td></tr>
- *   <tr><td>5 rows with ends</td><td>in place of 3 if a key has an end: key, value, version, ms left (0: no end)</td></tr>
+ * <table> <caption>Block types</caption>
+ * <tr><td>1 file header</td><td>format version (1), cluster name, release that wrote the file, creation time (ms since
+ * the epoch), number of shards</td></tr>
+ * <tr><td>2 shard start</td><td>shard id, shard version; supersedes all earlier rows of this shard</td></tr>
+ * <tr><td>3 rows</td><td>key, value, version for keys of the current shard, up to the end of the block</td></tr>
+ * <tr><td>4 end marker</td><td>no fields; a file without it is truncated</td></tr>
+ * <tr><td>5 rows with TTLs</td><td>replaces type 3 if any key has a TTL: key, value, version, remaining TTL in ms (0
+ * for none)</td></tr>
  * </table>
  */
 package kvctl.cli.command.backup;

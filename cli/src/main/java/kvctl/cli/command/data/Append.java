@@ -12,6 +12,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
+/** Implements {@code kvctl append}, which appends bytes to the value of a key. */
 @Command(
         name = "append",
         header = "Add text to the end of a key's value.",

@@ -19,6 +19,10 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
+/**
+ * Implements {@code kvctl cas}, a compare-and-set on the version of a key. External programs have no versions, so for
+ * them the command compares the value.
+ */
 @Command(
         name = "cas",
         header = "Store a value only if the key is still at a given version (compare and set).",
@@ -62,7 +66,10 @@ public final class Cas implements Callable<Integer> {
     @Mixin
     private final RequestOption request = new RequestOption();
 
-    /** Only to say why there is none. */
+    /**
+     * A hidden option that is accepted only so that the error message can explain why a CAS always needs a quorum
+     * acknowledgement.
+     */
     @Option(names = "--ack", paramLabel = "WHO", hidden = true)
     private String ack;
 
@@ -112,7 +119,10 @@ public final class Cas implements Callable<Integer> {
         return Write.report(shell, "cas", k, result);
     }
 
-    /** Sends a cas on behalf of a command. */
+    /**
+     * Sends a compare-and-set for the command named {@code commandName} and prints the result. A version mismatch fails
+     * the command with the conflict exit code.
+     */
     static int run(Shell shell, String verb, Write write) {
         if (write.version() < 0) {
             throw UserException.usage("A version is 0 or more, not " + write.version() + ".", null);
@@ -131,7 +141,10 @@ public final class Cas implements Callable<Integer> {
         return new UserException(ExitCode.CONFLICT, state + "; nothing was changed.", hint);
     }
 
-    /** The rest of a sentence about a key that has another version. */
+    /**
+     * Describes a version mismatch as the rest of a sentence that begins with the key, such as "has version 3, not 7".
+     * Version 0 means that the key does not exist.
+     */
     static String mismatch(long expected, long actual) {
         if (actual == 0) {
             return "does not exist, so it does not have version " + expected;

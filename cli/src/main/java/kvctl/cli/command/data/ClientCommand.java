@@ -9,6 +9,10 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code client at NODE} and {@code client anywhere}. A client that is co-located with a node is affected by
+ * the same network faults as that node.
+ */
 @Command(
         name = "client",
         header = "Place this client next to a node, so that faults on the node's links affect it, too.",
@@ -58,7 +62,7 @@ public final class ClientCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** For completion. */
+    /** Supplies the tab-completion candidates {@code at} and {@code anywhere}. */
     static final class Names implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {

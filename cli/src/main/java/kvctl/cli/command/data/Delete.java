@@ -17,6 +17,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code kvctl delete}. It deletes a single key itself, and passes several keys or a prefix to
+ * {@link MultiKeyDelete}.
+ */
 @Command(
         name = "delete",
         header = "Delete one key, several keys, or all keys with a prefix.",

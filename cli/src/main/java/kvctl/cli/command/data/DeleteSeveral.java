@@ -20,7 +20,10 @@ import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/** {@code delete} of more than one key: all are sent at once, and how many there were is told. */
+/**
+ * Deletes a list of keys or all keys with a prefix. The requests are pipelined, and the numbers of deleted and missing
+ * keys are reported at the end.
+ */
 final class DeleteSeveral {
     private final Shell shell;
     private final Ack ack;
@@ -39,7 +42,10 @@ final class DeleteSeveral {
         this.ahead = new RequestPipeline<>(connection, this::count);
     }
 
-    /** Does it, and says what is known if the user ends the wait. */
+    /**
+     * Runs {@code action} on a new instance and returns its exit code. If the user cancels the command, the error
+     * states what is known about the outcome of the deletes.
+     */
     static int run(Shell shell, Ack ack, boolean mustExist, ToIntFunction<DeleteSeveral> work) {
         shell.underWay("delete of several keys");
         try {

@@ -22,6 +22,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
+/** Implements {@code kvctl get}. It reads a single key itself, and passes several keys to {@link MultiKeyGet}. */
 @Command(
         name = "get",
         header = "Print the value of one key, or of several.",
@@ -55,7 +56,7 @@ public final class Get implements Callable<Integer> {
     private List<String> keys;
 
     @Mixin
-    private ReadOptions read; // Only the parser needs them.
+    private ReadOptions read; // Null if the command was created without the picocli parser.
 
     public Get(Shell shell) {
         this.shell = shell;
@@ -120,7 +121,11 @@ public final class Get implements Callable<Integer> {
         }
     }
 
-    /** The row for an answer, also if there is no such key. @param columns gets what they are */
+    /**
+     * Returns the cells of the output row for the result of a read, even if the key does not exist.
+     *
+     * @param columns receives the column definitions that match the returned cells
+     */
     static List<Object> cells(Shell shell, byte[] key, Result found, List<Column> columns) {
         columns.addAll(List.of(
                 Column.bytes("key"),

@@ -16,9 +16,16 @@ import kvctl.client.Reads;
 import kvctl.client.Result;
 import kvctl.protocol.Limits;
 
-/** {@code get} of more than one key: all are asked for at once and told in their order, those that don't exist, too. */
+/**
+ * Reads several keys for {@code kvctl get}. The requests are pipelined, and the results are printed in argument order,
+ * including those for keys that do not exist.
+ */
 final class GetSeveral {
-    /** Nobody knows how large the answers are: eight of the largest fit into the memory that a short command has. */
+    /**
+     * The response size that is assumed for pipeline backpressure, because the real size is not known in advance. It is
+     * chosen so that the responses in flight, at most eight values of the maximum size, fit into the heap of a
+     * short-lived command.
+     */
     private static final int ANSWER_BYTES = Limits.VALUE_MAX_BYTES / 4;
 
     private final Shell shell;
@@ -84,7 +91,7 @@ final class GetSeveral {
         rows.row(Arrays.copyOf(cells.toArray(), columns.size()));
     }
 
-    /** The value, and the end of its line if it has none. */
+    /** Prints a value, followed by a line feed unless the value already ends with one. */
     private void line(byte[] value) {
         shell.console().write(value);
         if (value.length == 0 || value[value.length - 1] != '\n') {

@@ -12,6 +12,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
+/** Implements {@code kvctl incr}, which atomically adds to the integer value of a key. */
 @Command(
         name = "incr",
         header = "Add to the integer that a key holds, and print the sum.",
@@ -40,7 +41,7 @@ public final class Incr implements Callable<Integer> {
         this.shell = shell;
     }
 
-    /** The command {@code incr KEY}, made without the parser. */
+    /** Sets the key directly, so that {@code incr KEY} can run without the picocli parser. */
     public Incr with(String word) {
         key = word;
         return this;

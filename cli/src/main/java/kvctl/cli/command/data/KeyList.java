@@ -19,6 +19,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/** Implements {@code kvctl keys}, which lists the keys with a prefix, without their values. */
 @Command(
         name = "keys",
         header = "List keys by prefix, one per line.",
@@ -67,7 +68,8 @@ public final class KeyList implements Callable<Integer> {
                     scan,
                     format == Format.AUTO && !isNull && shell.console().outIsTty());
         } else {
-            Rows rows = shell.rows("keys", Column.bytes("key")); // No end without the last answer.
+            // Closed only after the last page, so that a partial result does not look complete.
+            Rows rows = shell.rows("keys", Column.bytes("key"));
             try {
                 for (var page = connection.await(scan.next()); !page.isEmpty(); page = connection.await(scan.next())) {
                     page.forEach(row -> rows.row((Object) row.key()));
@@ -84,7 +86,9 @@ public final class KeyList implements Callable<Integer> {
         return 0;
     }
 
-    /** Returns how many there were, shown or not. */
+    /**
+     * Prints one key per line and returns the number of keys that were scanned, including any that were not printed.
+     */
     private long lines(Connection connection, Scan scan, boolean isShown) {
         Console console = shell.console();
         byte end = (byte) (isNull ? 0 : '\n');

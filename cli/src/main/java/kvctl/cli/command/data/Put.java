@@ -15,6 +15,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
+/** Implements {@code kvctl put}, which stores a value, optionally with a TTL or only if the key has a given version. */
 @Command(
         name = "put",
         header = "Store a value under a key.",

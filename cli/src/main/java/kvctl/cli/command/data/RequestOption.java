@@ -3,7 +3,10 @@ package kvctl.cli.command.data;
 import kvctl.client.RequestId;
 import picocli.CommandLine.Option;
 
-/** The option of all writes that says which one it is. */
+/**
+ * The {@code --request-id} option of all write commands. The id is an idempotency key, with which a write of unknown
+ * outcome can be retried safely.
+ */
 final class RequestOption {
     @Option(
             names = "--request-id",
@@ -12,7 +15,7 @@ final class RequestOption {
                     + "takes effect at most once.")
     private String text;
 
-    /** Null for a new request. */
+    /** Returns the request id that the user gave, or null if this is a new request and not a retry. */
     RequestId id() {
         return text == null ? null : RequestId.parse(text);
     }

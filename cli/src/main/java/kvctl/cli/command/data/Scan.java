@@ -20,6 +20,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/** Implements {@code kvctl scan}, which lists or counts the keys with a prefix, in key order. */
 @Command(
         name = "scan",
         header = "List keys and values by prefix, in key order.",
@@ -81,9 +82,11 @@ public final class Scan implements Callable<Integer> {
         byte[] next = null;
         Column[] columns = shown(Column.bytes("key"), Column.number("version"), Column.TTL, Column.bytes("value"))
                 .toArray(Column[]::new);
-        Rows rows = shell.rows("scan", columns); // No end without the last answer: half a result must not look whole.
+        // Closed only after the last page, so that a partial result does not look complete.
+        Rows rows = shell.rows("scan", columns);
         Connection connection = shell.client();
-        long asked = most == Long.MAX_VALUE ? most : most + 1; // One more tells whether there is more.
+        // Request one extra key to find out whether more keys follow the limit.
+        long asked = most == Long.MAX_VALUE ? most : most + 1;
         kvctl.client.Scan scan = scan(connection, asked);
         long left = most;
         try {
@@ -115,7 +118,10 @@ public final class Scan implements Callable<Integer> {
         return 0;
     }
 
-    /** The columns, or the cells of a row, that this scan shows. */
+    /**
+     * Returns the column definitions or the cells that this scan prints. The TTL is included only in some output
+     * formats, and the value is omitted with {@code --keys-only}.
+     */
     private <T> List<T> shown(T key, T version, T ttl, T value) {
         List<T> shown = new ArrayList<>(List.of(key, version));
         if (Ttl.isShown(shell)) {
@@ -146,7 +152,10 @@ public final class Scan implements Callable<Integer> {
         return 0;
     }
 
-    /** Of the pages that promise less than to be linearizable, what the oldest stands on. */
+    /**
+     * Reports the read level and the staleness of the stalest page of a non-linearizable scan. Does nothing if
+     * {@code oldest} is null, which means that all pages were linearizable.
+     */
     private void tell(Result oldest, Rows rows) {
         if (oldest != null) {
             rows.after("read", Consistency.word(oldest.relaxed().level()));

@@ -14,6 +14,9 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code kvctl send}, which sends a Maelstrom message to a node of an external program and prints the reply.
+ */
 @Command(
         name = "send",
         header = "Send a message to a node of your own program, and print the reply.",

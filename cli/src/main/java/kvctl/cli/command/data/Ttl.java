@@ -17,6 +17,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
+/** Implements {@code kvctl ttl}, which shows or sets the time to live of a key. */
 @Command(
         name = "ttl",
         header = "Show or set the time until a key ends (its time to live).",
@@ -83,7 +84,10 @@ public final class Ttl implements Callable<Integer> {
         }
     }
 
-    /** Whether {@code get} and {@code scan} show the time left. Programs count on the released columns of CSV and TSV. */
+    /**
+     * Returns whether {@code get} and {@code scan} print the remaining TTL. It is printed only in tables and JSON,
+     * because scripts rely on the released columns of CSV and TSV.
+     */
     static boolean isShown(Shell shell) {
         return shell.writesTable() || shell.settings().format().isJson();
     }
@@ -96,6 +100,7 @@ public final class Ttl implements Callable<Integer> {
         return Write.report(shell, verb, txn.firstKey(), result);
     }
 
+    /** Implements {@code kvctl persist}, which removes the TTL of a key. */
     @Command(
             name = "persist",
             header = "Take a key's end away, so that it stays.",

@@ -23,6 +23,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 
+/** Implements {@code kvctl txn}, which runs a conditional transaction on the keys of one shard. */
 @Command(
         name = "txn",
         header = "Change several keys at once, if conditions hold (a transaction).",
@@ -54,12 +55,14 @@ public final class TxnCommand implements Callable<Integer> {
                             + "value begins with -, write -- before the first step.")
     private List<String> words;
 
+    // Never set. Picocli needs a field for the option, but {@link InlineTtlConsumer} adds its arguments to
+    // {@code steps}.
     @Option(
             names = TxnParser.TTL,
             paramLabel = "TIME",
             parameterConsumer = InPlace.class,
             description = "Let the key of the put before it end after this time.")
-    List<String> ttls; // The parser needs a field; InPlace leaves the words among the steps.
+    List<String> ttls;
 
     @Mixin
     private final RequestOption request = new RequestOption();
@@ -98,7 +101,11 @@ public final class TxnCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** @param version of the condition's key; 0: it does not exist */
+    /**
+     * Creates the conflict error for a transaction condition that does not hold.
+     *
+     * @param version the current version of the condition's key, or 0 if the key does not exist
+     */
     private static UserException unmet(Txn.Condition condition, long version) {
         String state;
         if (condition.test() == Txn.Test.VERSION_IS) {
@@ -115,7 +122,10 @@ public final class TxnCommand implements Callable<Integer> {
                 version == 0 ? null : "kvctl get " + Keys.word(condition.key()) + " -o json");
     }
 
-    /** Leaves {@code --ttl TIME} among the steps, since its place says which put it belongs to. */
+    /**
+     * Keeps {@code --ttl TIME} in the list of transaction steps, because its position determines which put it applies
+     * to.
+     */
     static final class InPlace implements IParameterConsumer {
         @Override
         public void consumeParameters(Stack<String> rest, ArgSpec option, CommandSpec command) {

@@ -10,8 +10,8 @@ import kvctl.text.Bytes;
 import kvctl.text.UserException;
 
 /**
- * Reads the words of {@code txn}. The place of a word decides what it is, never its spelling, so a key or a value may be any text,
- * also {@code put} or {@code then}.
+ * Parses the arguments of {@code kvctl txn} into a transaction. The position of an argument determines its meaning and
+ * there are no reserved words, so a key or a value may be any text, even {@code put} or {@code then}.
  */
 final class TxnParser {
     static final String TTL = "--ttl";
@@ -26,7 +26,11 @@ final class TxnParser {
         this.words = words;
     }
 
-    /** @throws UserException (usage) naming the first word that does not fit */
+    /**
+     * Parses the arguments of {@code kvctl txn} into a transaction.
+     *
+     * @throws UserException a usage error that names the first invalid argument
+     */
     static Txn read(List<String> words) {
         return new TxnParser(words).txn();
     }
@@ -116,7 +120,7 @@ final class TxnParser {
         return usage("After " + shown(next - 1) + ", 'txn' needs " + wanted + ".");
     }
 
-    /** The error for the word that was just taken. */
+    /** Creates the usage error for the token that was just consumed, which is not what the grammar expects. */
     private UserException wrong(String wanted) {
         String place = next == 1 ? "" : " after " + shown(next - 2);
         return usage(shown(next - 1) + place + " is not " + (next == 1 ? "'if' or " : "") + wanted + ".");
@@ -134,7 +138,7 @@ final class TxnParser {
         return UserException.usage(message, "kvctl help txn");
     }
 
-    /** The words of the language, for completion. */
+    /** Supplies the keywords of the transaction syntax for tab completion. */
     static final class Known implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {

@@ -15,14 +15,16 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 
-/** The value of a write: a word, a file, or standard input. */
+/** Reads the value of a write command from a command-line argument, a file ({@code --from-file}) or standard input. */
 final class ValueArgument {
     @Option(names = "--from-file", paramLabel = "FILE", description = "Use the content of this file as the value.")
     private Path file;
 
     /**
-     * @param word the word on the command line; null if there is none; {@code -} means standard input, unless it stands
-     *     behind {@code --}
+     * Returns the value to write, after checking its size.
+     *
+     * @param arg the VALUE argument, or null if there is none; {@code -} means standard input, unless the command line
+     *     contains {@code --}
      */
     byte[] read(Shell shell, CommandSpec spec, String word) {
         if (word != null && file != null) {
@@ -40,8 +42,9 @@ final class ValueArgument {
     }
 
     /**
-     * A key or value may hold anything, and is stored as it is. But who sits there should hear of what a shell's script
-     * has added to it and nobody sees.
+     * Warns a user at a terminal about invisible characters in the key or a trailing carriage return in the value,
+     * which a shell script may have added by accident. Keys and values may contain any bytes, so they are still stored
+     * unchanged.
      */
     static void tellUnseen(Shell shell, String key, String value) {
         if (!shell.console().errIsTty() || shell.isRepl() || shell.position() != null) {
@@ -56,7 +59,7 @@ final class ValueArgument {
         }
     }
 
-    /** Refuses what no node would take. */
+    /** Returns the value, or throws a usage error if it exceeds the size limit that the nodes enforce. */
     static byte[] checked(byte[] value) {
         checkSize(value.length);
         return value;
@@ -94,7 +97,7 @@ final class ValueArgument {
             InputStream in = shell.console().in();
             byte[] value = in.readNBytes(Limits.VALUE_MAX_BYTES + 1);
             if (value.length > Limits.VALUE_MAX_BYTES) {
-                // How much more there is nobody knows: it may never end, and a pipe can't be asked.
+                // The error cannot give the total size: a pipe has no length and may never end.
                 throw UserException.usage(
                         "Standard input is larger than the limit for a value, " + SizeText.of(Limits.VALUE_MAX_BYTES)
                                 + ".",

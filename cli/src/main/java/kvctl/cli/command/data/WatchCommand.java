@@ -26,6 +26,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code kvctl watch}, which streams the changes of a key or a prefix and prints the position from which the
+ * watch can be resumed.
+ */
 @Command(
         name = "watch",
         header = "Print the changes of a key, or of all keys with a prefix, as they happen.",
@@ -90,7 +94,7 @@ public final class WatchCommand implements Callable<Integer> {
         }
         byte[] watched = isPrefix && key.isEmpty() ? new byte[0] : Keys.of(key);
         Rows rows = shell.writesTable()
-                ? null // A table waits for all its rows.
+                ? null // A table would buffer all rows until the end, so events are printed as plain lines instead.
                 : shell.rows(
                         "watch",
                         Column.number("version"),
@@ -120,8 +124,8 @@ public final class WatchCommand implements Callable<Integer> {
     }
 
     /**
-     * Fails unless all watched shards answer now, since otherwise a silent watch does not mean that nothing changed. The watch itself
-     * notices an outage only after a request timeout.
+     * Fails unless all watched shards respond now, because otherwise the absence of events does not prove that nothing
+     * changed. The watch itself detects an outage only after a request timeout.
      */
     private static void requireAvailable(Connection connection, KeyEvent.Scope scope, byte[] watched) {
         try (Watch probe = connection.watch(scope, watched, null)) {
@@ -142,7 +146,7 @@ public final class WatchCommand implements Callable<Integer> {
         shell.note("Watching " + what + (shell.console().interactive() ? "; Ctrl-C ends it." : ".") + doubt);
     }
 
-    /** Prints events until the watch is to end, and returns whether {@code --count} ended it. */
+    /** Prints events until the watch stops, and returns whether it stopped because {@code --count} was reached. */
     private boolean follow(Connection connection, Watch watch, StopSignal stop, Rows rows) {
         long startNs = shell.time().nowNs();
         outageReported = false;
@@ -152,7 +156,9 @@ public final class WatchCommand implements Callable<Integer> {
             CompletableFuture<List<KeyEvent>> next = watch.nextAsync();
             isOver = !awaitEvents(next, watch, stop, startNs);
             if (isOver) {
-                watch.close(); // Events that came at the last moment are behind the position, so they must be printed.
+                // The resume position already covers events that arrived at the last moment, so they must still be
+                // printed.
+                watch.close();
             }
             if (!isOver || !next.isCompletedExceptionally()) {
                 List<KeyEvent> events = next.isCompletedExceptionally() ? connection.await(next) : next.join();
@@ -163,7 +169,10 @@ public final class WatchCommand implements Callable<Integer> {
         return left <= 0;
     }
 
-    /** Waits for {@code next} and reports outages meanwhile. Returns false if {@code --for} or a signal ends the wait. */
+    /**
+     * Waits for the next batch of events and reports outages in the meantime. Returns false if the {@code --for} time
+     * elapses or a signal stops the wait.
+     */
     private boolean awaitEvents(CompletableFuture<?> next, Watch watch, StopSignal stop, long startNs) {
         while (true) {
             long leftMs = forMs == null ? Long.MAX_VALUE : forMs - (shell.time().nowNs() - startNs) / 1_000_000;
@@ -178,7 +187,7 @@ public final class WatchCommand implements Callable<Integer> {
         }
     }
 
-    /** Prints one note when an outage begins and one when it ends. */
+    /** Prints one note when a cluster outage starts and another when the watch resumes. */
     private void reportOutage(Optional<KvException> outage) {
         if (outage.isPresent() && !outageReported) {
             String summary =
@@ -190,7 +199,10 @@ public final class WatchCommand implements Callable<Integer> {
         outageReported = outage.isPresent();
     }
 
-    /** Only the last event of a version has the position: a reader that went on from an earlier one would miss the others. */
+    /**
+     * Prints a batch of events. Only the last event of a version carries the resume position, because a consumer that
+     * resumed from an earlier event would miss the remaining events of that version.
+     */
     private void print(List<KeyEvent> events, String position, Rows rows) {
         for (int i = 0; i < events.size(); i++) {
             KeyEvent event = events.get(i);
