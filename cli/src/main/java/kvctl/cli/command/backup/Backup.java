@@ -34,6 +34,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code kvctl backup}, which writes a point-in-time snapshot of each shard to a file or to standard output.
+ */
 @Command(
         name = "backup",
         header = "Save all keys with their values to a file.",
@@ -53,7 +56,7 @@ import picocli.CommandLine.Parameters;
 public final class Backup implements Callable<Integer> {
     private static final byte[] NOTHING = new byte[0];
 
-    /** How often a shard is begun, and the wait between. */
+    /** The maximum number of attempts to back up one shard. Attempts are {@code RETRY_DELAY_MS} apart. */
     private static final int TRIES = 20;
 
     private static final long AGAIN_MS = 500;
@@ -73,7 +76,10 @@ public final class Backup implements Callable<Integer> {
 
     private Connection connection;
 
-    /** By the ids of groups the node that is asked for their shards; of each other group the leader is. */
+    /**
+     * Maps a group id to the id of the node from which the group's shards are read. Groups without an entry are read
+     * from their leader.
+     */
     private Map<Integer, Integer> sources;
 
     private BackupProgress progress;
@@ -135,10 +141,12 @@ public final class Backup implements Callable<Integer> {
     }
 
     /**
-     * The named nodes serve where they have what no leader has: it is gone, or has committed other entries. Else the leader
-     * does, which has everything.
+     * Chooses the groups to read from one of the nodes given with {@code --from}, and returns the source node id by
+     * group id. A given node is used only if it may have data that no leader has: either the group has no leader, or
+     * the node's replica has diverged by committing different entries. All other groups are read from their leader,
+     * which has all committed data.
      *
-     * @throws KvException if one of the nodes does not answer: it may be the one that has it
+     * @throws KvException if one of the given nodes does not respond, because it may be the only one that has the data
      */
     static Map<Integer, Integer> sources(ClusterView view, List<Integer> nodeIds) {
         List<ClusterView.Node> named = nodeIds.stream().map(view::node).toList();
@@ -161,12 +169,18 @@ public final class Backup implements Callable<Integer> {
         return sources;
     }
 
-    /** The nodes show the time in their metrics. One that is gone or too old for that does not spoil the backup. */
+    /**
+     * Notifies all nodes that a backup has completed, so that they can publish its time in their metrics. A node that
+     * is down or too old for this request does not fail the backup.
+     */
     private void tellNodes(ClusterView view) {
         connection.ask(client -> view.askEach(id -> Machines.noteBackup(client, id, TELL_MS)));
     }
 
-    /** Entries at the end of a log may have been committed, and no leader is there to tell. */
+    /**
+     * Warns if a source replica has unapplied log entries, which are not backed up. They may have been committed, but
+     * there is no leader to confirm that.
+     */
     private void tellUncertain(ClusterView view) {
         long entries = sources.entrySet().stream()
                 .map(source -> view.node(source.getValue()).replica(source.getKey()))
@@ -178,7 +192,7 @@ public final class Backup implements Callable<Integer> {
         }
     }
 
-    /** The console tells what became of an output that can't be written. */
+    /** Returns a stream that writes to standard output through the console, which reports any write errors. */
     private OutputStream stdout() {
         return new OutputStream() {
             @Override
@@ -208,7 +222,10 @@ public final class Backup implements Callable<Integer> {
         out.end();
     }
 
-    /** Begins again if the node is lost that kept the shard's moment. */
+    /**
+     * Backs up one shard and returns the number of its keys. If the node that holds the shard's snapshot fails, the
+     * shard is backed up again from its first key.
+     */
     private long save(int shard, BackupWriter out) throws IOException {
         for (int tries = 1; ; tries++) {
             try {

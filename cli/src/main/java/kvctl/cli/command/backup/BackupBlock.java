@@ -9,33 +9,39 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Response;
 
-/** A part of a backup; the package's page has the bytes. */
+/** One checksummed block of a backup file. The package documentation describes the binary format. */
 sealed interface BackupBlock {
-    /** First line of every backup. */
+    /** The first line of every backup file, which identifies the file type. */
     byte[] MAGIC = {'k', 'v', 'c', 't', 'l', ' ', 'b', 'a', 'c', 'k', 'u', 'p', '\n'};
 
     int FORMAT = 1;
 
-    /** Of length and checksum. */
+    /** The size of a block's header, which holds the length of the body and the checksum. */
     int HEADER_BYTES = 8;
 
     /**
-     * The first one.
+     * The first block of a backup file, which holds metadata about the backup.
      *
-     * @param release that wrote it
-     * @param createdMs since 1970
+     * @param release the kvctl release that wrote the file
+     * @param createdMs the creation time in milliseconds since the epoch
      */
     record Head(String cluster, String release, long createdMs, int shards) implements BackupBlock {}
 
-    /** Rows of this shard follow, and nothing that came of it before counts. */
+    /**
+     * Marks the start of a shard's rows. Earlier rows of the same shard come from a failed attempt and must be ignored.
+     */
     record Shard(int id, long version) implements BackupBlock {}
 
+    /** A page of keys and values that belong to the shard of the preceding {@link ShardStart}. */
     record Rows(List<Response.Row> rows) implements BackupBlock {}
 
-    /** The last one. */
+    /** The last block of a backup file. A file without it is truncated. */
     record End() implements BackupBlock {}
 
-    /** Header and body of the part with this number. */
+    /**
+     * Encodes the header and body of this block. The checksum covers {@code blockIndex}, the block's position in the
+     * file.
+     */
     default byte[] toBytes(long number) {
         BytesWriter out = new BytesWriter();
         out.u64(0);
@@ -51,7 +57,8 @@ sealed interface BackupBlock {
             out.varint(shard.id());
             out.varint(shard.version());
         } else if (this instanceof Rows rows) {
-            boolean hasEnds = Response.Row.anyEnds(rows.rows()); // Without any, earlier releases can read the file.
+            // If no key has a TTL, the older block type is used so that earlier releases can read the file.
+            boolean hasEnds = Response.Row.anyEnds(rows.rows());
             out.u8(hasEnds ? 5 : 3);
             for (Response.Row row : rows.rows()) {
                 out.bytes(row.key());
@@ -78,7 +85,11 @@ sealed interface BackupBlock {
         return (int) crc.getValue();
     }
 
-    /** @throws ProtocolException if a later release wrote it */
+    /**
+     * Decodes the body of a block whose checksum has been verified.
+     *
+     * @throws ProtocolException if a later release wrote the block in a format that this release cannot read
+     */
     static BackupBlock read(byte[] body) throws ProtocolException {
         BytesReader in = new BytesReader(body);
         int kind = in.u8();

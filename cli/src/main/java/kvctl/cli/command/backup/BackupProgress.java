@@ -4,7 +4,10 @@ import java.util.Locale;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.shell.Shell;
 
-/** How far a long command is, on standard error: a line that is redrawn on a terminal, elsewhere one now and then. */
+/**
+ * Reports the progress of a backup, restore or replica comparison on standard error. On a terminal one line is redrawn
+ * in place; otherwise a new line is printed every few seconds.
+ */
 final class BackupProgress {
     private static final long REDRAW_NS = 200_000_000;
     private static final long REPEAT_NS = 5_000_000_000L;
@@ -16,7 +19,11 @@ final class BackupProgress {
     private long toldNs = System.nanoTime();
     private boolean drawn;
 
-    /** @param what is being done: {@code read} */
+    /**
+     * Creates a progress reporter.
+     *
+     * @param verb the past participle that describes the work in each line, such as {@code saved}
+     */
     BackupProgress(Shell shell, String what) {
         this.shell = shell;
         this.console = shell.console();
@@ -24,7 +31,7 @@ final class BackupProgress {
         this.inPlace = console.errIsTty() && !"dumb".equals(console.env().get("TERM"));
     }
 
-    /** Says so, unless it has just said something. */
+    /** Prints the progress, unless quiet mode is on or the previous update was too recent. */
     void at(long keys, long allKeys) {
         long nowNs = System.nanoTime();
         if (shell.settings().quiet() || nowNs - toldNs < (inPlace ? REDRAW_NS : REPEAT_NS)) {

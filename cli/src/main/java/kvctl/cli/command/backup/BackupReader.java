@@ -11,7 +11,7 @@ import kvctl.protocol.ProtocolException;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/** Reads a backup part by part, and checks each before it is believed. */
+/** Reads a backup file block by block, and verifies the checksum of each block before decoding it. */
 final class BackupReader implements Closeable {
     private static final int BUFFER_BYTES = 1 << 16;
 
@@ -21,7 +21,11 @@ final class BackupReader implements Closeable {
     private long at;
     private boolean ended;
 
-    /** @param name of the file, for messages */
+    /**
+     * Creates a reader and checks that the stream starts with the magic line of a backup file.
+     *
+     * @param fileName the name to use in error messages
+     */
     BackupReader(InputStream in, String name) throws IOException {
         this.in = new BufferedInputStream(in, BUFFER_BYTES);
         this.name = name;
@@ -32,20 +36,20 @@ final class BackupReader implements Closeable {
         at = magic.length;
     }
 
-    /** Bytes read so far. */
+    /** Returns the number of bytes read so far. */
     long bytes() {
         return at;
     }
 
-    /** How many parts were read. */
+    /** Returns the number of blocks read so far. */
     long parts() {
         return number;
     }
 
     /**
-     * The next part; null behind the last one.
+     * Returns the next block, or null after the end marker.
      *
-     * @throws UserException naming the place, if the file is damaged or cut off there
+     * @throws UserException if the file is corrupt or truncated; the message gives the block and the byte offset
      */
     BackupBlock next() throws IOException {
         if (ended) {

@@ -10,17 +10,18 @@ import kvctl.protocol.Response;
 import kvctl.text.UserException;
 
 /**
- * What is in a backup that was checked to its end.
+ * Summarizes a backup file that has been verified completely.
  *
- * @param version the highest of all shards
- * @param begins number of the part with which each shard begins for the last time
+ * @param maxVersion the highest version of any shard
+ * @param lastStartByShard for each shard, the block number of its last start block; a shard has several if its backup
+ *     was retried
  */
 record BackupSummary(long version, long keys, Map<Integer, Long> begins) {
     /**
-     * Reads all of it.
+     * Reads the whole backup file, verifies all checksums and returns its summary.
      *
-     * @param name of the file, for messages
-     * @throws UserException naming the place, if it is damaged or cut off there
+     * @param fileName the name to use in error messages
+     * @throws UserException if the file is corrupt or truncated; the message gives the position
      */
     static BackupSummary check(Path file, String name) throws IOException {
         Map<Integer, Long> begins = new HashMap<>();
@@ -43,7 +44,10 @@ record BackupSummary(long version, long keys, Map<Integer, Long> begins) {
                 version, keys.values().stream().mapToLong(each -> each).sum(), begins);
     }
 
-    /** Hands out the rows that count. */
+    /**
+     * Reads the backup file again and passes its rows to the consumer, skipping those from failed attempts to back up a
+     * shard.
+     */
     void read(Path file, String name, Consumer<Response.Row> taker) throws IOException {
         boolean counts = false;
         try (BackupReader in = new BackupReader(Files.newInputStream(file), name)) {

@@ -6,17 +6,20 @@ import java.io.OutputStream;
 import java.nio.file.Path;
 import kvctl.cli.core.output.AtomicOutputStream;
 
-/** Writes a backup: onto a stream, or into a file that gets its name when it is whole. */
+/**
+ * Writes a backup to a stream or a file. A file is written under a temporary name and renamed atomically once it is
+ * complete.
+ */
 final class BackupWriter implements Closeable {
     private final OutputStream out;
 
-    /** Null: the stream stays open. */
+    /** The target file, or null if the backup goes to the caller's stream, which is not closed. */
     private final AtomicOutputStream file;
 
     private long number;
     private long bytes;
 
-    /** Onto a stream, which stays open. */
+    /** Creates a writer for a stream. Closing the writer does not close the stream. */
     BackupWriter(OutputStream out) throws IOException {
         this(out, null);
     }
@@ -33,7 +36,7 @@ final class BackupWriter implements Closeable {
         return new BackupWriter(whole, whole);
     }
 
-    /** Bytes written so far. */
+    /** Returns the number of bytes written so far. */
     long bytes() {
         return bytes;
     }
@@ -44,7 +47,7 @@ final class BackupWriter implements Closeable {
         bytes += next.length;
     }
 
-    /** Writes the end. */
+    /** Writes the end marker and flushes the output. If the target is a file, this also gives it its final name. */
     void end() throws IOException {
         write(new BackupBlock.End());
         out.flush();
@@ -53,7 +56,7 @@ final class BackupWriter implements Closeable {
         }
     }
 
-    /** Deletes a file that has no end. */
+    /** Releases the target file, and deletes the partial backup if {@link #finish} was not called. */
     @Override
     public void close() throws IOException {
         if (file != null) {

@@ -8,7 +8,10 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.protocol.Response;
 
-/** One node's rows of a shard, as they were when it was first asked, in key order. */
+/**
+ * A cursor over one replica's rows of a shard, in key order. It reads a snapshot that the node opens on the first
+ * request.
+ */
 final class Replica {
     private static final long AGAIN_MS = 500;
 
@@ -24,7 +27,12 @@ final class Replica {
     private boolean ended;
     private String problem;
 
-    /** @param tries to begin with it: a follower may not hear its leader just then */
+    /**
+     * Creates a cursor that is positioned before the first row.
+     *
+     * @param attempts the maximum number of attempts to open the snapshot, which fails while a follower cannot reach
+     *     its leader
+     */
     Replica(Shell shell, Connection connection, int shard, int nodeId, int tries) {
         this.shell = shell;
         this.connection = connection;
@@ -37,28 +45,31 @@ final class Replica {
         return nodeId;
     }
 
-    /** Of the shard, at the moment that is read. */
+    /** Returns the version of the shard at the time of the snapshot. */
     long version() {
         return version;
     }
 
-    /** Why it can't be read any more; null if it can. */
+    /** Returns the error that made the replica unreadable, or null if there was none. */
     String problem() {
         return problem;
     }
 
-    /** Null behind the last one. */
+    /** Returns the current row, or null after the last row. */
     Response.Row row() {
         return rows.peek();
     }
 
-    /** The row if it is of this key, else null. */
+    /** Returns the current row if it has the given key, and null otherwise. */
     Response.Row at(byte[] key) {
         Response.Row row = rows.peek();
         return row != null && Arrays.equals(row.key(), key) ? row : null;
     }
 
-    /** Goes to the next row, or the first; false if the node can't be read. */
+    /**
+     * Moves the cursor to the next row, or to the first row on the first call. Returns false if the replica cannot be
+     * read.
+     */
     boolean advance() {
         rows.poll();
         for (int tries = 1; rows.isEmpty() && !ended; tries++) {
@@ -68,7 +79,8 @@ final class Replica {
                         .response());
             } catch (KvException e) {
                 boolean isGone = e.code() == KvException.Code.UNREACHABLE || e.code() == KvException.Code.TIMED_OUT;
-                boolean isLast = isGone ? tries > 1 : tries >= mostTries; // At first the connection alone may be gone.
+                // An unreachable node gets one retry, because the first failure may only be a broken connection.
+                boolean isLast = isGone ? tries > 1 : tries >= mostTries;
                 if (viewId != 0 || !e.code().retryable() || isLast) {
                     problem = e.getMessage();
                     return false;

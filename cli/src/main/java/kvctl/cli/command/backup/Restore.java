@@ -29,6 +29,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code kvctl restore}, which verifies a backup file and then loads its keys in batches, each for one
+ * shard.
+ */
 @Command(
         name = "restore",
         header = "Load the keys of a backup.",
@@ -45,10 +49,13 @@ import picocli.CommandLine.Parameters;
             "    zcat cities.backup.gz | kvctl restore -"
         })
 public final class Restore implements Callable<Integer> {
-    /** An entry of the log holds about so much: it has to be applied between two heartbeats. */
+    /**
+     * The approximate size limit of a restore batch. A batch is one Raft log entry, which must be small enough to be
+     * applied between two heartbeats.
+     */
     private static final int BATCH_BYTES = 256 << 10;
 
-    /** Of all shards together. */
+    /** The limit on buffered bytes across all shards. When it is exceeded, all pending batches are sent. */
     private static final long WAITING_BYTES = 32 << 20;
 
     private static final long PATIENCE_MS = 60_000;
@@ -73,11 +80,12 @@ public final class Restore implements Callable<Integer> {
     private long sent;
     private long restored;
 
-    /** By shard: what is to be sent with the next entry. */
+    /** The batches that have not been sent yet, by shard id. */
     private final Map<Integer, Batch> waiting = new HashMap<>();
 
     private long waitingBytes;
 
+    /** The rows of one shard that will be written in a single Raft log entry. */
     private static final class Batch {
         final List<Response.Row> rows = new ArrayList<>();
         int bytes;
@@ -105,7 +113,7 @@ public final class Restore implements Callable<Integer> {
             progress = new BackupProgress(shell, "restored");
             sent = 0;
             restored = 0;
-            waiting.clear(); // An earlier one may have been cut short.
+            waiting.clear(); // An earlier run of this command object may have been interrupted.
             waitingBytes = 0;
             content.read(input, file, this::put);
             for (int shard : List.copyOf(waiting.keySet())) {
@@ -127,7 +135,10 @@ public final class Restore implements Callable<Integer> {
         return 0;
     }
 
-    /** It has to be read twice, which a pipe can't be. */
+    /**
+     * Copies the backup from standard input or a pipe to a temporary file, because it must be read twice: once to
+     * verify it and once to restore it.
+     */
     private Path spooled() throws IOException {
         boolean isInput = file.equals("-");
         if (isInput && shell.inputIsTaken()) {
@@ -149,7 +160,10 @@ public final class Restore implements Callable<Integer> {
         }
     }
 
-    /** Raises the version of every shard to the floor, including shards that get no keys. This ends all watches. */
+    /**
+     * Raises the version of every shard to the version floor, including shards that receive no keys. This terminates
+     * all watches.
+     */
     private void raiseVersions() {
         try {
             connection.ask(client -> CompletableFuture.allOf(IntStream.range(0, shards)
@@ -164,7 +178,10 @@ public final class Restore implements Callable<Integer> {
         }
     }
 
-    /** Checks that all shards are available, and empty unless --missing is given. It only reads, so a refusal changes nothing. */
+    /**
+     * Checks that all shards are available and, unless {@code --missing} is given, empty. The check only reads, so a
+     * rejected restore changes nothing.
+     */
     private void checkCluster() {
         byte[] all = new byte[0];
         long keys = connection.ask(client ->

@@ -18,6 +18,10 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 
+/**
+ * Implements {@code kvctl cluster verify}, which reads every replica of every shard and reports the keys on which
+ * replicas differ.
+ */
 @Command(
         name = "verify",
         header = "Compare the replicas: read all keys on all nodes.",
@@ -33,10 +37,16 @@ import picocli.CommandLine.Command;
             "    kvctl cluster verify -o json"
         })
 public final class VerifyReplicas implements Callable<Integer> {
-    /** An election takes its time, and so long its group's followers can't be read. */
+    /**
+     * The maximum number of attempts to open a snapshot on a replica. Followers cannot be read during a leader
+     * election, so the attempts must outlast one.
+     */
     private static final int TRIES = 20;
 
-    /** The replicas of a shard are read at most so far apart. */
+    /**
+     * The assumed maximum time between the snapshots of a shard's replicas. A key with a shorter TTL may have expired
+     * between them.
+     */
     private static final long APART_MS = 60_000;
 
     private final Shell shell;
@@ -44,7 +54,7 @@ public final class VerifyReplicas implements Callable<Integer> {
     private long keys;
     private long differences;
 
-    /** Nodes that could not be read, and why. */
+    /** The error message for each node that could not be read, by node name. */
     private final Map<String, String> unread = new TreeMap<>();
 
     public VerifyReplicas(Shell shell) {
@@ -157,9 +167,12 @@ public final class VerifyReplicas implements Callable<Integer> {
     }
 
     /**
-     * The replicas are read a moment apart. What has a version above that of the oldest moment was written since; and
-     * what a later one lacks may have been deleted since. The time that a key has left differs from moment to moment, so only
-     * whether it has an end is compared, and a key whose end is near may be gone on some replicas.
+     * Returns whether the replicas disagree about a key.
+     *
+     * <p>The snapshots of the replicas are taken at slightly different times. A row with a version above
+     * {@code oldestVersion} was written after the oldest snapshot and is ignored, and a key that is missing from a
+     * later snapshot may have been deleted since. The remaining TTL changes over time, so only its presence is
+     * compared, and a key that is about to expire may be missing on some replicas.
      */
     private static boolean differ(List<Replica> replicas, byte[] key, long oldest) {
         Response.Row one = null;

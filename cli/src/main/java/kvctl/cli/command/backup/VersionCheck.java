@@ -7,14 +7,24 @@ import kvctl.cluster.view.ClusterView;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/** Nodes of older releases, which would not understand what these commands ask of them. */
+/**
+ * Detects nodes that run a release too old to support the requests of {@code backup}, {@code restore} and
+ * {@code cluster verify}.
+ */
 final class VersionCheck {
-    /** One that is busy has time; one that is too old refuses at once. */
+    /**
+     * The timeout of the version request to each node. It is long so that a busy node is not mistaken for an old one,
+     * which rejects the request immediately.
+     */
     private static final long NODE_MS = 30_000;
 
     private VersionCheck() {}
 
-    /** @throws UserException naming the nodes that answer and are too old */
+    /**
+     * Checks that every reachable node supports the command.
+     *
+     * @throws UserException listing the nodes that respond but run a release that is too old
+     */
     static void check(Connection connection, String command) {
         ClusterView view = connection.view(null);
         Map<Integer, String> releases = connection.ask(client -> view.versions(client, NODE_MS));

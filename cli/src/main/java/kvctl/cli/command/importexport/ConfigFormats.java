@@ -16,18 +16,24 @@ final class ConfigFormats {
             "\\h*+(?<export>export\\h++)?(?<name>[\\p{L}\\p{N}_][-\\p{L}\\p{N}_./\\[\\]]*+)(?<space>\\h*+)=(?<value>.*)",
             Pattern.DOTALL);
 
-    /** The name of a file may suggest a configuration format although {@code export} wrote a table into it. */
+    /**
+     * Matches the header of a table that {@code export} wrote. Such a file is read as a table even if its name suggests
+     * a configuration format.
+     */
     private static final Pattern TABLE_HEADER = Pattern.compile("(?i)\"?key\"?[\t,;].*value.*");
 
     private static final Pattern CONFIG_KEY = Pattern.compile("export\\h|[#!]");
 
-    /** Single quotes, an inline comment, a properties escape, a continuation, or a value that a table would decode. */
+    /**
+     * Matches values that are typical of configuration files: single quotes, an inline comment, a properties escape, a
+     * line continuation, or text that the table reader would decode.
+     */
     private static final Pattern CONFIG_VALUE =
             Pattern.compile("^'.*'$|\\h#|\\\\([:=]|u\\p{XDigit}{4})|(^|\\h)\\\\$|^base64:|^\".*\\\\[nrt\"]");
 
     private ConfigFormats() {}
 
-    /** Returns a reader for the text, or null if the text is in neither format. */
+    /** Returns a reader for the input if it is a {@code .env} or {@code .properties} file, and null otherwise. */
     static Entries open(SourceReader text, FormatDetector.Choice choice, Set<String> remarks) throws IOException {
         if (choice.is("env")) {
             return new EnvEntries(text, false, remarks);
@@ -73,7 +79,10 @@ final class ConfigFormats {
         return content.isEmpty() || content.startsWith("#") || content.startsWith("!");
     }
 
-    /** Rejects {@code sum =1+2}, which may also be a key, a space and a value. */
+    /**
+     * Rejects a line with a space before but not after the equals sign, such as {@code sum =1+2}. It may be an
+     * assignment, or a key followed by the value {@code =1+2}.
+     */
     private static void rejectLopsidedEquals(SourceReader text, Matcher assignment, int linesBelow) {
         if (!assignment.group("space").isEmpty()
                 && !assignment.group("value").matches("(?s)\\h.*")
@@ -86,9 +95,10 @@ final class ConfigFormats {
     }
 
     /**
-     * Returns whether the first line, such as {@code id=5,Ann}, is the row of a table whose key contains {@code =}.
+     * Returns whether the first line, such as {@code id=5,Ann}, is a table row whose key contains {@code =}, and not an
+     * assignment.
      *
-     * @throws UserException if the following lines do not decide it either
+     * @throws UserException if the following lines do not resolve the ambiguity either
      */
     private static boolean isTableRow(SourceReader text, Matcher first) throws IOException {
         String value = first.group("value");
@@ -121,8 +131,8 @@ final class ConfigFormats {
     }
 
     /**
-     * Wraps the reader of a table with the separator {@code =}, to reject the syntax of configuration files, which would otherwise be
-     * stored as text.
+     * Wraps the reader of a table whose separator is {@code =}, so that it rejects configuration file syntax, which
+     * would otherwise be stored as literal text.
      */
     static Entries rejectConfigSyntax(SourceReader text, boolean isPadded, Entries table) {
         return () -> {

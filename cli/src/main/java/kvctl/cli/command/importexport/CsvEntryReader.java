@@ -6,7 +6,10 @@ import java.util.Base64;
 import java.util.List;
 import kvctl.text.Bytes;
 
-/** Rows of cells, two of which are key and value: CSV as spreadsheets write it, and TSV as {@code scan} does. */
+/**
+ * Reads entries from a delimited table in which one column holds the keys and another the values. It supports CSV as
+ * spreadsheets write it, TSV as {@code scan} writes it, and Markdown tables.
+ */
 final class CsvEntryReader implements Entries {
     private static final String BASE64 = "base64:";
 
@@ -16,16 +19,23 @@ final class CsvEntryReader implements Entries {
     private final FormulaEscapes escapes;
 
     /**
-     * How cells are written.
+     * The CSV dialect of a table: how its cells are separated, quoted and escaped.
      *
-     * @param isEscaped with backslashes, and quotes are text
-     * @param isPadded blanks around cells don't belong to them
-     * @param isDrawn with lines between the rows, as in Markdown and on terminals; quotes are text
-     * @param isSure the user or the file said so: nothing needs to be asked back
+     * @param usesBackslashEscapes whether special characters are escaped with backslashes, in which case quotes are
+     *     literal text
+     * @param isPadded whether spaces around a cell are padding and must be removed
+     * @param hasBorders whether the table has border lines, as in Markdown and terminal output, in which case quotes
+     *     are literal text
+     * @param isExplicit whether the options or the header identify the dialect, so that ambiguous cells need not be
+     *     rejected
      */
     record Style(char separator, boolean isEscaped, boolean isPadded, boolean isDrawn, boolean isSure) {}
 
-    /** Which cells are key and value, from 0, and how many cells a row has. @param ttl -1: there is no such column */
+    /**
+     * The zero-based indexes of the key, value and TTL columns of a table, and its number of columns.
+     *
+     * @param ttl the index of the TTL column, or -1 if there is none
+     */
     record Columns(int key, int value, int ttl, int count) {}
 
     CsvEntryReader(SourceReader text, Style style, Columns columns, FormulaEscapes escapes) {
@@ -49,7 +59,7 @@ final class CsvEntryReader implements Entries {
             }
             List<String> cells = row();
             if (cells.stream().allMatch(String::isBlank)) {
-                continue; // Spreadsheets leave such rows.
+                continue; // Spreadsheets often write rows that contain only empty cells.
             }
             String ttl = takeTtl(cells);
             check(start, cells);
@@ -58,7 +68,10 @@ final class CsvEntryReader implements Entries {
         }
     }
 
-    /** The row's time to live, from its column or from a further cell, which is removed; empty if it has none. */
+    /**
+     * Returns the TTL of a row as text, or an empty string if it has none. The TTL comes from the TTL column or from an
+     * extra {@code ttl_ms=} cell, which is removed from {@code cells}.
+     */
     private String takeTtl(List<String> cells) {
         if (columns.ttl() >= 0) {
             return columns.ttl() < cells.size() ? cells.get(columns.ttl()).strip() : "";
@@ -68,7 +81,7 @@ final class CsvEntryReader implements Entries {
         return hasCell ? cells.remove(columns.count()).substring(Entry.TTL_CELL.length()) : "";
     }
 
-    /** The line holds no cells, but is drawn between them. */
+    /** Returns whether the line is a table border, such as {@code |---|---|}, and not a row of cells. */
     static boolean isDrawn(String line) {
         return line.matches("(?=.*(--|[|+]-))[-|+:= \\t]++");
     }
@@ -160,7 +173,7 @@ final class CsvEntryReader implements Entries {
         }
     }
 
-    /** The option that says what was guessed. */
+    /** Returns the {@code --separator} option that would confirm the guessed separator, for use in hints. */
     private String said() {
         return "--separator " + (style.separator() == '\t' ? "tab" : "'" + style.separator() + "'");
     }
@@ -229,7 +242,10 @@ final class CsvEntryReader implements Entries {
         return cell.toString();
     }
 
-    /** A byte; if it is no letter of its own, as the tokenizer of command lines writes it. */
+    /**
+     * Reads the two hexadecimal digits of an escaped byte. A non-ASCII byte is returned as the unpaired surrogate
+     * U+DC00 plus its value, which is how the command-line tokenizer represents raw bytes.
+     */
     private int hex(SourceReader.Place at) throws IOException {
         int value = 0;
         for (int i = 0; i < 2; i++) {

@@ -2,12 +2,12 @@ package kvctl.cli.command.importexport;
 
 import java.io.IOException;
 
-/** Reads the keys and values of a text one after the other. */
+/** Reads the key-value entries of an import file one at a time. There is an implementation for each file format. */
 interface Entries {
     /**
-     * The next one; null: that was all.
+     * Returns the next entry, or null at the end of the input.
      *
-     * @throws kvctl.text.UserException with the place if there is something else
+     * @throws kvctl.text.UserException if the input is malformed or ambiguous; the message gives the line and column
      */
     Entry next() throws IOException;
 }

@@ -6,24 +6,28 @@ import kvctl.protocol.Limits;
 import kvctl.text.Bytes;
 
 /**
- * A key and its value.
+ * A key and its value, as read from an import file.
  *
- * @param ttlMs until the key ends; 0: it has no end
- * @param line where they stand in their file, from 1
+ * @param ttlMs the time to live in milliseconds, or 0 if the key never expires
+ * @param line the line of the file on which the entry starts, counted from 1
  */
 record Entry(byte[] key, byte[] value, long ttlMs, int line) {
-    /** The name of the column or field with the time to live. */
+    /** The name of the table column or JSON field that holds the TTL in milliseconds. */
     static final String TTL = Column.TTL.name();
 
-    /** Begins a further cell with the time to live, in a table whose header has no column for it. */
+    /** The prefix of an extra cell that holds a row's TTL, in a table whose header has no TTL column. */
     static final String TTL_CELL = TTL + "=";
 
-    /** A key without an end. */
+    /** Creates a validated entry without a TTL. */
     static Entry of(SourceReader text, SourceReader.Place start, byte[] key, byte[] value) {
         return of(text, start, key, value, "");
     }
 
-    /** Checks that the cluster would take them. @param ttl in ms; empty or 0: the key has no end */
+    /**
+     * Creates an entry after checking the key, the value and the TTL against the cluster's limits.
+     *
+     * @param ttl the TTL in milliseconds; empty or 0 if the key never expires
+     */
     static Entry of(SourceReader text, SourceReader.Place start, byte[] key, byte[] value, String ttl) {
         String problem = Limits.keyProblem(key);
         problem = problem == null ? Limits.valueProblem(value.length) : problem;

@@ -17,7 +17,10 @@ final class EnvEntries implements Entries {
     private static final Pattern VARIABLE = Pattern.compile("[$][{(A-Za-z_]");
     private static final Pattern SECOND_ASSIGNMENT = Pattern.compile("\\s\\w+=");
 
-    /** A name as {@link #readName} accepts it, unless it begins like an option, which continues the previous line. */
+    /**
+     * Matches the start of a new assignment: a name that {@link #readName} accepts, followed by {@code =}. A name that
+     * begins with a dash is excluded, because it is an option that continues the previous line.
+     */
     private static final Pattern NEW_ASSIGNMENT = Pattern.compile("\\h*+(export\\h++)?(?!-)[^\\h=#'\"\\\\]++\\h*+=");
 
     private static final String QUOTE_HINT = "put the value in single quotes to store it as it is";
@@ -99,7 +102,10 @@ final class EnvEntries implements Entries {
         return name.toString();
     }
 
-    /** Confirms the format if the line is typical of it, and otherwise rejects a value that a properties file would read differently. */
+    /**
+     * Checks the guess that the input is a {@code .env} file. A line that is typical of the format confirms the guess;
+     * otherwise a value that a properties file would read differently is rejected.
+     */
     private void checkGuess(boolean isExported, boolean isShellStyle, boolean isQuoted, boolean followsSpace)
             throws IOException {
         String value = text.restAhead();

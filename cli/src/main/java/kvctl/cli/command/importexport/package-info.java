@@ -1,6 +1,7 @@
 /**
- * {@code import} and {@code export}: keys and values in files of people and programs. {@code FormatDetector} finds out how a file
- * holds them, and {@code JsonEntries}, {@code CsvEntryReader} and {@code LineEntries} read one form each. What could be meant
- * in two ways is refused, with its place and the option that says which.
+ * The {@code import} and {@code export} commands, which exchange keys and values with text files that are written by
+ * hand or by other programs. {@code FormatDetector} determines the format of a file and selects a reader for it, such
+ * as {@code JsonEntryReader}, {@code CsvEntryReader} or {@code LineEntryReader}. Ambiguous input is rejected with its
+ * position and the option that resolves the ambiguity.
  */
 package kvctl.cli.command.importexport;
