@@ -27,6 +27,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/** Implements {@code kvctl export}, which writes keys, values and TTLs in a format that {@code import} can read. */
 @Command(
         name = "export",
         header = "Write keys and values in a form that 'import' can read.",
@@ -44,20 +45,23 @@ import picocli.CommandLine.Parameters;
             "    kvctl export | kvctl -c other import -"
         })
 public final class Export implements Callable<Integer> {
-    /** What somebody means who takes the prefix for a place to write to. */
+    /** Matches a PREFIX argument that looks like a file name, which suggests that the user meant {@code --out}. */
     private static final String FILE_NAME = "-|(~|[.]{1,2})?/.*|.*[.][A-Za-z][A-Za-z0-9]{1,7}";
 
     private static final long GAVE_UP = -1;
 
     /**
-     * The ways to write the time that keys have left. A table without such keys keeps its released columns, and its header is written
-     * before it is known whether there are any.
+     * Determines how an export writes TTLs. A table without TTLs must keep its released columns, but its header is
+     * written before it is known whether any key has a TTL.
      */
     private enum Ends {
         COLUMN,
-        /** A further cell in the rows of keys with an end, where the header can't be taken back. */
+        /**
+         * Appends an extra {@code ttl_ms=} cell to each row that has a TTL. Used when the output cannot be rewritten or
+         * has no header.
+         */
         CELL,
-        /** The first key with an end stops the export, so that it can begin again with the column. */
+        /** Aborts the export at the first key with a TTL, so that it can be restarted with a TTL column. */
         GIVE_UP
     }
 
@@ -113,7 +117,7 @@ public final class Export implements Callable<Integer> {
         return 0;
     }
 
-    /** By the name of the file, or the one that is quickest to read. */
+    /** Returns the format that the output file's extension implies, or else TSV, which is the fastest to parse. */
     private Format usual() {
         for (Format each : List.of(Format.CSV, Format.NDJSON, Format.JSON)) {
             if (out != null && out.toLowerCase(Locale.ROOT).endsWith("." + each.word())) {
@@ -142,7 +146,11 @@ public final class Export implements Callable<Integer> {
         }
     }
 
-    /** Writes nothing before the first answer, and no end without the last one: half a result must not look whole. */
+    /**
+     * Writes all matching keys and returns their number, or {@code RESTART_NEEDED} if the export must be repeated with
+     * a TTL column. Nothing is written before the first page arrives, and the output is closed only after the last
+     * page, so that a partial result does not look complete.
+     */
     private long write(Ends ends) {
         Connection connection = shell.client();
         Scan scan = connection.scan(Bytes.of(prefix), new byte[0], Long.MAX_VALUE, ReadOptions.of(shell, level, node));

@@ -8,9 +8,12 @@ import java.util.Locale;
 import java.util.Set;
 import kvctl.text.UserException;
 
-/** Finds out how a text holds its keys and values: by what the user said, else by its first line. */
+/**
+ * Determines the format of an import file and creates the matching {@link EntryReader}. Command-line options take
+ * precedence; without them, the format is inferred from the file name and the first lines.
+ */
 final class FormatDetector {
-    /** What the user may say. */
+    /** The valid values of {@code --format}. */
     static final List<String> FORMATS = List.of("lines", "csv", "tsv", "json", "env", "properties");
 
     private static final String KEY = "key";
@@ -22,14 +25,18 @@ final class FormatDetector {
     private final Set<String> remarks;
 
     /**
-     * What the user said.
+     * The user's input that affects format detection: {@code --format}, {@code --separator} and the file name.
      *
-     * @param format one of {@link #FORMATS}; null: nothing
-     * @param separator of cells; null: nothing
-     * @param file its name may end as those of tables do
+     * @param format one of {@link #FORMATS}, or null if the option was not given
+     * @param separator the cell separator, or null if the option was not given
+     * @param file the file name, whose extension may suggest a format
      */
     record Choice(String format, Character separator, String file) {
-        /** @throws UserException if there is no such format or separator */
+        /**
+         * Validates and normalizes the values of {@code --format} and {@code --separator}.
+         *
+         * @throws UserException if the format or the separator is invalid, or if they cannot be combined
+         */
         static Choice of(String format, String separator, String file) {
             String word = format == null ? null : format.toLowerCase(Locale.ROOT);
             word = "ndjson".equals(word) || "jsonl".equals(word) ? "json" : word;
@@ -79,7 +86,7 @@ final class FormatDetector {
                             && hasName(".*[.]properties");
         }
 
-        /** Characters that may separate cells. */
+        /** Returns the characters that may be the cell separator, given the options and the file extension. */
         private String separators() {
             String name = file.toLowerCase(Locale.ROOT);
             if (separator != null) {
@@ -97,7 +104,11 @@ final class FormatDetector {
         this.remarks = remarks;
     }
 
-    /** @param remarks gets what the user should know of how it is read */
+    /**
+     * Detects the format of the input and returns a reader for its entries.
+     *
+     * @param warnings receives notes for the user about how the input is interpreted
+     */
     static Entries read(SourceReader text, Choice choice, Set<String> remarks) throws IOException {
         return new FormatDetector(text, choice, remarks).entries();
     }
@@ -123,7 +134,8 @@ final class FormatDetector {
     private Entries tableOrLines() throws IOException {
         String separators = choice.separators();
         String first = blanks(text.restAhead());
-        if (first.length() == 5 && first.toLowerCase(Locale.ROOT).startsWith("sep=")) { // Spreadsheets write it.
+        if (first.length() == 5 && first.toLowerCase(Locale.ROOT).startsWith("sep=")) {
+            // Spreadsheets may declare the separator in a first line such as {@code sep=;}.
             separators = choice.separator() == null ? first.substring(4) : separators;
             text.rest();
             text.skipLineEnds();
@@ -159,7 +171,7 @@ final class FormatDetector {
         return names.contains(KEY) && names.contains(VALUE);
     }
 
-    /** The line with blanks of one width. */
+    /** Returns the line with every Unicode space replaced by an ASCII space. Tabs are kept. */
     private static String blanks(String line) {
         StringBuilder plain = new StringBuilder(line);
         for (int i = 0; i < line.length(); i++) {
@@ -170,7 +182,10 @@ final class FormatDetector {
         return plain.toString();
     }
 
-    /** An object or an array of some; a key may begin with a bracket, too. */
+    /**
+     * Returns whether the input starts like a JSON object or an array of objects. Two characters are inspected, because
+     * a plain key may also start with a bracket.
+     */
     private boolean isJson() throws IOException {
         int first = text.peek();
         int ahead = 1;
@@ -191,7 +206,8 @@ final class FormatDetector {
         }
         text.rest();
         FormulaEscapes escapes = formulaEscapes(separator, names.contains("version"), text.peek() == '\r');
-        boolean isResaved = separator == '\t' && text.peek() == '\r'; // By a spreadsheet, which puts text into quotes.
+        // CRLF suggests that a spreadsheet saved the TSV file again, and spreadsheets add quotes to text.
+        boolean isResaved = separator == '\t' && text.peek() == '\r';
         if (separator == ' ' && choice.isOpen()) {
             if (!first.strip().toLowerCase(Locale.ROOT).matches("key +value")) {
                 throw text.error(
@@ -230,8 +246,8 @@ final class FormatDetector {
     }
 
     /**
-     * Decides whether leading apostrophes escape formulas. All CSV in which kvctl writes keys and values has versions, commas and line
-     * feeds.
+     * Decides whether leading apostrophes in cells are formula escapes. The decision relies on kvctl's own CSV of keys
+     * and values always having a version column, commas and LF line endings.
      */
     private FormulaEscapes formulaEscapes(char separator, boolean hasVersions, boolean hasCarriageReturn) {
         FormulaEscapes.Origin origin;
@@ -264,7 +280,8 @@ final class FormatDetector {
         boolean isVersioned =
                 !choice.isOpen() && cells.size() == 3 && cells.get(1).matches("[0-9]+");
         if (cells.size() > 2 && !isVersioned) {
-            boolean isFramed = cells.get(0).isEmpty(); // By bars, as in Markdown.
+            // A Markdown row starts with a vertical bar, which yields an empty first cell.
+            boolean isFramed = cells.get(0).isEmpty();
             throw text.error(
                     start,
                     "The line has " + (cells.size() - (isFramed ? 1 : 0)) + " cells. Which ones are the key and its "
@@ -285,7 +302,10 @@ final class FormatDetector {
                 formulaEscapes(separator, isVersioned, false));
     }
 
-    /** Somebody typed {@code key, value}; a program writes a blank behind a separator only if it belongs to the text. */
+    /**
+     * Returns whether the first line has spaces around its cells, as in a hand-written {@code key, value}, and adds a
+     * warning if so. In a generated file, a space after a separator is part of the data.
+     */
     private boolean isPadded(String first, char separator) {
         boolean isPadded = choice.format() == null
                 && separator != '\t'
@@ -297,7 +317,10 @@ final class FormatDetector {
         return isPadded;
     }
 
-    /** The one that the line has. */
+    /**
+     * Returns the candidate separator that occurs in the line. A tab takes precedence, and the line is rejected if it
+     * has no separator or is ambiguous.
+     */
     private char separator(String line, String separators) {
         StringBuilder found = new StringBuilder();
         for (char each : separators.toCharArray()) {
@@ -333,13 +356,19 @@ final class FormatDetector {
                         + found.charAt(0) + "': " + found.charAt(0));
     }
 
-    /** Blanks beside another separator belong to that one. */
+    /**
+     * Returns whether the separator occurs in the line outside quotes. Spaces next to another separator count as
+     * padding and are ignored.
+     */
     private static boolean separates(String line, char separator) {
         String plain = line.strip().replaceAll("\"[^\"]*\"", "x");
         return (separator == ' ' ? plain.replaceAll(" *[,;|] *", ",") : plain).indexOf(separator) >= 0;
     }
 
-    /** Cells as the names of columns. */
+    /**
+     * Splits a line into cells and normalizes them for comparison with column names: unquoted, trimmed and in lower
+     * case.
+     */
     static List<String> names(String line, char separator) {
         List<String> names = new ArrayList<>();
         for (String cell : split(line, separator)) {
@@ -352,7 +381,7 @@ final class FormatDetector {
         return names;
     }
 
-    /** Cuts a line at separators outside of quotes. */
+    /** Splits a line at the separators that are outside double quotes. */
     private static List<String> split(String line, char separator) {
         List<String> cells = new ArrayList<>();
         boolean isQuoted = false;

@@ -4,20 +4,22 @@ import java.util.Set;
 import kvctl.cli.core.output.CsvFormulas;
 
 /**
- * Removes the apostrophes with which CSV output escapes formulas ({@link CsvFormulas}).
+ * Removes the leading apostrophe that CSV output adds to cells that a spreadsheet would evaluate as formulas
+ * ({@link CsvFormulas}).
  *
- * <p>kvctl always quotes an escaped cell. A cell of that form without quotes is therefore either data, written by a release that did not
- * escape formulas, or the file was saved again by a spreadsheet, which drops the quotes.
+ * <p>kvctl always quotes an escaped cell. If a cell looks escaped but has no quotes, then either the apostrophe is
+ * data, written by a release that did not escape formulas, or a spreadsheet saved the file again and dropped the
+ * quotes.
  */
 final class FormulaEscapes {
-    /** The program that last wrote a table. */
+    /** The program that last wrote a CSV file, which determines whether leading apostrophes are escapes or data. */
     enum Origin {
-        /** The table is not kvctl's CSV, so apostrophes are data. */
+        /** The table was not exported by kvctl as CSV, so apostrophes are data. */
         FOREIGN,
         KVCTL,
-        /** A spreadsheet saved kvctl's CSV again. */
+        /** The table was exported by kvctl and then saved again by a spreadsheet. */
         SPREADSHEET,
-        /** Either of the last two. */
+        /** The table was last written by either kvctl or a spreadsheet, so an unquoted escape is ambiguous. */
         UNKNOWN
     }
 
@@ -32,7 +34,7 @@ final class FormulaEscapes {
         this.remarks = remarks;
     }
 
-    /** Returns the text that a cell stands for. */
+    /** Returns the cell's text without its formula escape, or unchanged if its leading apostrophe is data. */
     String unescape(SourceReader.Place start, String cell, boolean isQuoted) {
         if (origin == Origin.FOREIGN || !CsvFormulas.isEscaped(cell)) {
             return cell;

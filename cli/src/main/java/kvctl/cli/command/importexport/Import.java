@@ -30,6 +30,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code kvctl import}, which stores the entries of a text file with pipelined puts. A regular file is
+ * validated completely before the first write; a stream is written as it is read.
+ */
 @Command(
         name = "import",
         header = "Store the keys and values of a file.",
@@ -52,10 +56,10 @@ import picocli.CommandLine.Parameters;
             "    kvctl import .env"
         })
 public final class Import implements Callable<Integer> {
-    /** An election in between should not end it. */
+    /** The default timeout of each write. It is long enough that a leader election does not abort the import. */
     private static final long REQUEST_MS = 30_000;
 
-    /** Keys whose lines are remembered, to tell which are there twice. */
+    /** The maximum number of keys whose line numbers are remembered in order to warn about duplicates. */
     private static final int KNOWN_MOST = 100_000;
 
     private final Shell shell;
@@ -128,7 +132,12 @@ public final class Import implements Callable<Integer> {
                 String.format("%,d %s %s.", keys, keys == 1 ? "key" : "keys", dryRun ? "can be written" : "written"));
     }
 
-    /** @param isChecked it has been read once, so that nothing in it can end this */
+    /**
+     * Reads the input and writes its entries to the cluster.
+     *
+     * @param isValidated whether the input has already been parsed once, so that no syntax error can interrupt the
+     *     writes
+     */
     private void write(FormatDetector.Choice choice, boolean isChecked) throws IOException {
         shell.apply(shell.settings().withTimeout(shell.settings().timeoutOr(REQUEST_MS)));
         Connection connection = shell.client();
@@ -174,7 +183,11 @@ public final class Import implements Callable<Integer> {
         return written == 0 ? hint : hint == null ? done : hint + "\n" + done;
     }
 
-    /** Gives each entry to {@code taker} until that says false. @return how many there were */
+    /**
+     * Parses the input and passes each entry to {@code consumer} until it returns false.
+     *
+     * @return the number of entries that the consumer accepted
+     */
     private long read(FormatDetector.Choice choice, Predicate<Entry> taker) throws IOException {
         remarks.clear();
         Map<ByteBuffer, Integer> known = new HashMap<>();
@@ -211,7 +224,7 @@ public final class Import implements Callable<Integer> {
         }
     }
 
-    /** Refuses a key with an end where the cluster runs a program. */
+    /** Rejects an entry with a TTL if the cluster runs an external program, which does not support TTLs. */
     private void checkEnd(Entry entry) {
         if (entry.ttlMs() != 0 && !hasEnds) {
             shell.requireStore(Entry.TTL);
@@ -219,7 +232,7 @@ public final class Import implements Callable<Integer> {
         }
     }
 
-    /** Of each kind the first is told. */
+    /** Adds a warning unless one with the same prefix has already been added. */
     private void remarkOnce(String kind, String rest) {
         if (remarks.stream().noneMatch(each -> each.startsWith(kind))) {
             remarks.add(kind + rest);
@@ -242,7 +255,7 @@ public final class Import implements Callable<Integer> {
         return new TextDecoder(Files.newInputStream(path));
     }
 
-    /** For completion. */
+    /** Supplies the values of {@code --format} for tab completion. */
     static final class Formats implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {

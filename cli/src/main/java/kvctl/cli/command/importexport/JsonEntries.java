@@ -14,19 +14,28 @@ import kvctl.text.Bytes;
 import kvctl.text.UserException;
 
 /**
- * Objects with the fields {@code key} and {@code value}, or the same in base64: one after the other, in an array, or in a
- * document of {@code scan -o json}. A value that is no string is stored as it is written. Exports of Consul are known by
- * their {@code flags}, with no field that Consul does not write, and have values in base64; those of etcd by their
- * {@code kvs}, and have keys in base64, too.
+ * Reads entries from JSON objects that have the fields {@code key} and {@code value}, or their base64 variants. The
+ * objects may follow one another, be elements of an array, or be the rows of a {@code scan -o json} document. A value
+ * that is not a string is stored as its original JSON text.
  *
- * <p>Read by hand, since Jackson stores {@code 007} as 7, and refuses commas and blanks that people's files have.
+ * <p>A Consul export is recognized by a {@code flags} field and the absence of any field that Consul does not write;
+ * its values are in base64. An etcd export is recognized by its {@code kvs} field; its keys and values are in base64.
+ *
+ * <p>The parser is hand-written because Jackson would store {@code 007} as 7, and would reject the stray commas and
+ * Unicode spaces that occur in hand-edited files.
  */
 final class JsonEntries implements Entries {
-    /** What our own commands tell besides. */
+    /**
+     * The metadata fields that kvctl's own commands print in addition to the key and value. Import ignores them without
+     * a warning.
+     */
     static final Set<String> OURS = Set.of(
             "schema", "version", "shard", "group", "index", "read", "node", "term", "heard_ms", "ttl_ms_text", "");
 
-    /** Fields that Consul adds; its exports have only {@code flags}, which others may have, too. */
+    /**
+     * The metadata fields that Consul writes. {@code consul kv export} writes only {@code flags}, which files from
+     * other sources may also have.
+     */
     private static final Set<String> CONSULS =
             Set.of("flags", "lockindex", "createindex", "modifyindex", "session", "namespace", "partition");
 
@@ -36,16 +45,19 @@ final class JsonEntries implements Entries {
     private final SourceReader text;
     private final Set<String> remarks;
 
-    /** Fields whose texts are in base64 without saying so; null: no value has told yet. */
+    /**
+     * The fields that are base64-encoded although their names do not have the {@code _base64} suffix, as in Consul and
+     * etcd exports. Null until the input has revealed the encoding.
+     */
     private Set<String> encoded;
 
-    /** Where the array begins that is open; null: none is. */
+    /** The position at which the currently open array starts, or null if no array is open. */
     private SourceReader.Place array;
 
-    /** The array is a field of an object, whose other fields follow. */
+    /** Whether the open array is a field of an enclosing object, whose remaining fields follow the array. */
     private boolean isDocument;
 
-    /** How the last object spells its key and its value. */
+    /** Maps {@code key} and {@code value} to the exact field names in the most recent object, for use in hints. */
     private final Map<String, String> spelling = new HashMap<>();
 
     JsonEntries(SourceReader text, Set<String> remarks) {
@@ -88,7 +100,10 @@ final class JsonEntries implements Entries {
         }
     }
 
-    /** Null: it holds rows, which come next. */
+    /**
+     * Reads a JSON object as an entry. Returns null if the object is a document with a {@code rows} or {@code kvs}
+     * array, whose elements are read next.
+     */
     private Entry object(SourceReader.Place start) throws IOException {
         Map<String, byte[]> found = new LinkedHashMap<>();
         List<String> others = new ArrayList<>();
@@ -146,7 +161,8 @@ final class JsonEntries implements Entries {
 
     private UserException missing(SourceReader.Place start, Set<String> found, List<String> others) {
         String hint = null;
-        if (found.isEmpty() && !others.equals(List.of("header"))) { // That alone is what etcd says of no keys.
+        if (found.isEmpty() && !others.equals(List.of("header"))) {
+            // An object with only a {@code header} field is etcd's output for an empty result.
             hint = "if the names of its fields are the keys: jq -c 'to_entries[]' FILE | kvctl import -";
         } else if (found.contains("key") && encoded != null && encoded.contains("key")) {
             hint = "etcd leaves out empty values, and with --keys-only all values; to store them as empty:\njq -c "
@@ -187,7 +203,10 @@ final class JsonEntries implements Entries {
         }
     }
 
-    /** Reads what stands behind the rows of a document, if they were in one. */
+    /**
+     * Skips the fields that follow the row array of an enclosing document, if there is one. Adds a warning if they show
+     * that the scan was truncated.
+     */
     private void endDocument() throws IOException {
         while (isDocument && skip() != '}') {
             if (text.peek() == ',') {
@@ -212,7 +231,7 @@ final class JsonEntries implements Entries {
         return text.peek();
     }
 
-    /** A field's name, and goes to its value. */
+    /** Reads a field name and its colon, and advances to the field's value. */
     private String name() throws IOException {
         String name = string();
         if (skip() != ':') {
@@ -286,7 +305,7 @@ final class JsonEntries implements Entries {
         };
     }
 
-    /** A value as it is written. */
+    /** Reads any JSON value and returns its original text. */
     private String raw() throws IOException {
         SourceReader.Place start = text.place();
         StringBuilder raw = new StringBuilder();

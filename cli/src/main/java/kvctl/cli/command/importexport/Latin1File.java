@@ -13,7 +13,7 @@ import kvctl.text.TextDecoder;
 final class Latin1File {
     private Latin1File() {}
 
-    /** Returns whether a regular file is not valid Unicode text, and is printable as ISO 8859-1. */
+    /** Returns whether a regular file is not valid Unicode text but is printable as ISO 8859-1. */
     static boolean matches(Path file) throws IOException {
         try (Reader unicode = new TextDecoder(Files.newInputStream(file))) {
             unicode.transferTo(Writer.nullWriter());

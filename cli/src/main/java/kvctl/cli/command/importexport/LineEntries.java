@@ -7,15 +7,15 @@ import java.util.regex.Pattern;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.text.Confusables;
 
-/** Lines of a key, blanks, and its value, which goes to the end of the line. */
+/** Reads entries from lines that consist of a key, whitespace and a value that extends to the end of the line. */
 final class LineEntries implements Entries {
     private static final String KEEPS = "--format lines reads every line as it is";
     private static final String RUNS = "to run commands such as 'put city Delhi': kvctl -f FILE; ";
 
-    /** What lines begin with that were copied from a terminal, or written for Redis. */
+    /** Command names that start lines copied from a terminal or from a Redis script. */
     private static final Set<String> COMMANDS = Set.of("kvctl", "set", "del");
 
-    /** What stands before each line of a list, a mail or a terminal. */
+    /** Matches a marker at the start of a line: a list bullet or number, an email quote marker or a shell prompt. */
     private static final Pattern MARK =
             Pattern.compile("[0-9]+[.)]|[-*+>$%\u2022\u2023\u25aa\u25cb\u25cf\u25e6\u00b7\u00bb\u2013\u2014]+");
 
@@ -24,7 +24,12 @@ final class LineEntries implements Entries {
     private final Set<String> remarks;
     private boolean hasToldOdd;
 
-    /** @param isSure the user said that it is this form: nothing needs to be asked back */
+    /**
+     * Creates a reader for lines of keys and values.
+     *
+     * @param isExplicit whether the user gave {@code --format lines}, so that ambiguous lines are read literally
+     *     instead of being rejected
+     */
     LineEntries(SourceReader text, boolean isSure, Set<String> remarks) {
         this.text = text;
         this.isSure = isSure;
@@ -52,7 +57,10 @@ final class LineEntries implements Entries {
         }
     }
 
-    /** On a screen all blanks are the same. */
+    /**
+     * Returns whether the character separates a key from its value. If the format was guessed, every Unicode space
+     * does, because they all look alike on screen.
+     */
     private boolean isBlank(int c) {
         return isSure ? c == ' ' || c == '\t' : SourceReader.isBlank(c);
     }
@@ -86,10 +94,11 @@ final class LineEntries implements Entries {
     }
 
     /**
-     * A command is no data, and what marks a line is no key, or one of them would take the place of all others.
+     * Rejects a line that starts with a shell prompt, a list marker or a quote marker. The marker would otherwise
+     * become the key of every line, and each line would overwrite the previous one.
      *
-     * @param first word of the line
-     * @param rest what stands behind it
+     * @param first the first token of the line
+     * @param rest the remainder of the line
      */
     static void refuseMarks(SourceReader text, SourceReader.Place start, String first, String rest) {
         if (isCommand(rest.split("[ \t]", 2)[0]) && first.matches(".*[$%>]|.+#")) {
@@ -102,7 +111,10 @@ final class LineEntries implements Entries {
         }
     }
 
-    /** It may begin a command that reads or writes a key, in a file that holds a script. */
+    /**
+     * Returns whether the token names a command that reads or writes keys, which suggests that the file is a script and
+     * not data.
+     */
     private static boolean isCommand(String word) {
         String name = word.toLowerCase(Locale.ROOT);
         CommandTable.Row row = CommandTable.of(name);
@@ -110,7 +122,10 @@ final class LineEntries implements Entries {
                 || row != null && row.isForPage() && !row.effect().takesTime();
     }
 
-    /** Inside of a value it may be meant, as before a unit; but nobody finds it there who doesn't know. */
+    /**
+     * Warns once about an invisible character inside a value. It may be intended, like a no-break space before a unit,
+     * but the user could not otherwise discover it.
+     */
     private void tellOdd(SourceReader.Place start, String value) {
         int odd = hasToldOdd ? -1 : SourceReader.unseen(value, 0);
         if (odd >= 0) {

@@ -11,11 +11,14 @@ import kvctl.protocol.Limits;
 import kvctl.text.Confusables;
 import kvctl.text.UserException;
 
-/** A text, character by character, and where in it one is. Lines end as any system ends them. */
+/**
+ * A character reader with lookahead that tracks the line and column for error messages. It accepts LF, CRLF and CR line
+ * endings.
+ */
 final class SourceReader implements Closeable {
     static final int END = -1;
 
-    /** What a value can need in any form. */
+    /** The maximum number of characters in a cell or line, which is enough for the largest value in any format. */
     private static final int CELL_CHARS_MOST = 2 * Limits.VALUE_MAX_BYTES;
 
     private static final int AHEAD_CHARS_MOST = 1 << 16;
@@ -29,10 +32,14 @@ final class SourceReader implements Closeable {
     private int column = 1;
     private boolean isFenced;
 
-    /** Both from 1. */
+    /** A position in the input. Lines and columns are counted from 1. */
     record Place(int line, int column) {}
 
-    /** @param name of the file, for messages */
+    /**
+     * Creates a reader that is positioned at the start of the input.
+     *
+     * @param fileName the name to use in error messages
+     */
     SourceReader(String name, Reader reader) {
         this.name = name;
         this.reader = reader;
@@ -46,7 +53,10 @@ final class SourceReader implements Closeable {
         return peek(0);
     }
 
-    /** The character so far ahead, or {@link #END}. */
+    /**
+     * Returns the character {@code offset} positions ahead without consuming anything, or {@link #EOF} if the input
+     * ends before it.
+     */
     int peek(int ahead) throws IOException {
         while (from + ahead >= to) {
             System.arraycopy(buffer, from, buffer, 0, to - from);
@@ -79,21 +89,21 @@ final class SourceReader implements Closeable {
         return c == END || c == '\n' || c == '\r';
     }
 
-    /** Consumes the one line terminator at the current position. */
+    /** Consumes one line terminator (LF, CRLF or CR) at the current position. */
     void skipLineEnd() throws IOException {
         if (next() == '\r' && peek() == '\n') {
             next();
         }
     }
 
-    /** Goes to the next line that is not empty. */
+    /** Skips line terminators and empty lines, and also Markdown code fences if the input started with one. */
     void skipLineEnds() throws IOException {
         while (isFenced && isAtFence() ? !rest().isEmpty() : isAtLineEnd() && next() != END) {
-            // Both characters of an end, and empty lines.
+            // The loop condition consumes both characters of a CRLF, empty lines and fence lines.
         }
     }
 
-    /** From here on the lines are passed over that Markdown has before and behind a text, if one stands here. */
+    /** Skips a Markdown code fence at the current position. If there is one, later fence lines are skipped, too. */
     void skipFences() throws IOException {
         skipLineEnds();
         isFenced = isAtFence();
@@ -104,12 +114,12 @@ final class SourceReader implements Closeable {
         return column == 1 && peek() == '`' && peek(1) == '`' && peek(2) == '`';
     }
 
-    /** Of any width. */
+    /** Returns whether the character is a tab or any kind of Unicode space. */
     static boolean isBlank(int c) {
         return c == ' ' || c == '\t' || " ".equals(Confusables.typed(c));
     }
 
-    /** The text without blanks of any width around it. */
+    /** Returns the text without leading and trailing tabs and Unicode spaces. */
     static String stripped(String text) {
         int start = 0;
         int end = text.length();
@@ -122,7 +132,7 @@ final class SourceReader implements Closeable {
         return text.substring(start, end);
     }
 
-    /** Takes what is left of the line, without its end. */
+    /** Consumes and returns the rest of the current line, excluding its terminator. */
     String rest() throws IOException {
         Place start = place();
         StringBuilder rest = new StringBuilder();
@@ -132,7 +142,10 @@ final class SourceReader implements Closeable {
         return rest.toString();
     }
 
-    /** What is left of the line, which stays; of a very long one the beginning. */
+    /**
+     * Returns the rest of the current line without consuming it. A very long line is truncated to
+     * {@code MAX_LOOKAHEAD_CHARS}.
+     */
     String restAhead() throws IOException {
         StringBuilder rest = new StringBuilder();
         int c = peek();
@@ -144,9 +157,10 @@ final class SourceReader implements Closeable {
     }
 
     /**
-     * Returns the next lines without consuming them: the current one, and those that have already arrived. The total length is limited.
+     * Returns the current line and the following lines that are already buffered, without consuming them. Their total
+     * length is limited to {@code MAX_LOOKAHEAD_CHARS}.
      *
-     * @param needsNext tells for a line whether to wait for the following one
+     * @param needsNext decides for each line whether to block until the following line has arrived
      */
     List<String> linesAhead(Predicate<String> needsNext) throws IOException {
         List<String> lines = new ArrayList<>();
@@ -164,7 +178,10 @@ final class SourceReader implements Closeable {
         return lines;
     }
 
-    /** Adds a character to what began there, unless that is longer than any value: then its end was missed. */
+    /**
+     * Appends a character to the cell that starts at {@code start}. Fails if the cell grows longer than any value can
+     * be, which suggests a missing closing quote or delimiter.
+     */
     void add(StringBuilder cell, int c, Place start) {
         if (cell.length() == CELL_CHARS_MOST) {
             throw error(start, "What begins here is longer than any value can be. Is its end missing?", null);
@@ -176,13 +193,19 @@ final class SourceReader implements Closeable {
         return UserException.usage(name + ":" + place.line() + ":" + place.column() + ": " + sentence, hint);
     }
 
-    /** A separator is missing in a cell or line. If something looks like one and is none, that is the mistake. */
+    /**
+     * Creates the error for a missing separator. If the text contains a character that only looks like a separator,
+     * such as a fullwidth comma, the error reports that character instead.
+     */
     UserException missing(Place start, String cell, String sentence, String hint) {
         int at = lookalike(cell);
         return at < 0 ? error(start, sentence, hint) : odd(start, cell, at, null);
     }
 
-    /** Where something looks like the end of a key and is none; -1: nowhere. */
+    /**
+     * Returns the index of the first character that looks like a separator but is not one, such as a fullwidth comma,
+     * or -1 if there is none.
+     */
     static int lookalike(String cell) {
         for (int i = 0; i < cell.length(); i++) {
             String typed = Confusables.typed(cell.charAt(i));
@@ -193,14 +216,14 @@ final class SourceReader implements Closeable {
         return -1;
     }
 
-    /** Names an odd character of a cell that begins there. */
+    /** Creates the error for a confusable character at {@code index} in the cell that starts at {@code start}. */
     UserException odd(Place start, String cell, int at, String hint) {
         return error(new Place(start.line(), start.column() + at), Confusables.advice(cell.charAt(at)) + ".", hint);
     }
 
     /**
-     * Refuses what nobody can see, and so can't have meant: in a key, at the ends of a value, and line ends of other
-     * programs, behind which the next key may stand.
+     * Rejects invisible characters that are unlikely to be intended: any in a key, any at the start or end of a value,
+     * and unusual line separators anywhere, because another key may follow them.
      */
     void refuseUnseen(Place start, String cell, boolean isKey, String keeps) {
         for (int i = unseen(cell, 0); i >= 0; i = unseen(cell, i + 1)) {
@@ -216,7 +239,10 @@ final class SourceReader implements Closeable {
         }
     }
 
-    /** Where the next character stands that looks like a usual blank, or like nothing; -1: nowhere. */
+    /**
+     * Returns the index of the next character that is invisible or looks like an ordinary space, or -1 if there is
+     * none.
+     */
     static int unseen(String cell, int from) {
         for (int i = from; i < cell.length(); i++) {
             if (Confusables.isOdd(cell, i) && Confusables.typed(cell.charAt(i)).isBlank()) {
@@ -226,7 +252,10 @@ final class SourceReader implements Closeable {
         return -1;
     }
 
-    /** For the message that a quote is never closed: what seems to close it. */
+    /**
+     * Returns a sentence to append to an unclosed-quote error if the text contains a typographic quote that only
+     * appears to close it. Returns an empty string otherwise.
+     */
     static String seemingEnd(CharSequence quoted) {
         return quoted.chars()
                 .filter(c -> "\"".equals(Confusables.typed(c)))
@@ -235,7 +264,7 @@ final class SourceReader implements Closeable {
                 .orElse("");
     }
 
-    /** Quotes of any language stand around the text, or those of Markdown. */
+    /** Returns whether the text is enclosed in ASCII quotes, typographic quotes or Markdown backticks. */
     static boolean isQuoted(String text) {
         return text.length() > 1 && isQuote(text.charAt(0)) && isQuote(text.charAt(text.length() - 1));
     }
@@ -245,7 +274,7 @@ final class SourceReader implements Closeable {
         return "\"'`".indexOf(c) >= 0 || "\"".equals(typed) || "'".equals(typed);
     }
 
-    /** For messages. */
+    /** Returns the name of a character for error messages, such as "a tab" or "the end of the line". */
     static String shown(int c) {
         return switch (c) {
             case END -> "the end of the file";

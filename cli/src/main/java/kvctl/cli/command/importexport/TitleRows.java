@@ -6,17 +6,23 @@ import java.util.Set;
 import kvctl.text.Bytes;
 import kvctl.text.UserException;
 
-/** Handles the rows above the header of a table, which would otherwise be stored as keys together with the header. */
+/**
+ * Skips or rejects title rows above the header of an imported table. Without this, the titles and the header would be
+ * stored as keys.
+ */
 final class TitleRows {
-    /** A row of {@code key} and {@code value} after this line is data. */
+    /**
+     * The last line on which a header is recognized. After it, a row with the cells {@code key} and {@code value} is
+     * data.
+     */
     private static final int MAX_HEADER_LINE = 20;
 
     private TitleRows() {}
 
     /**
-     * Skips to the header if there is one and no row above it has more than one cell.
+     * Advances the input to the table's header, if there is one and no row above it has more than one cell.
      *
-     * @throws UserException if the rows above a header may be data, and the user named no format
+     * @throws UserException if the rows above a header may be data and the user gave no format
      */
     static void skip(SourceReader text, FormatDetector.Choice choice, String separators, Set<String> remarks)
             throws IOException {
@@ -37,7 +43,10 @@ final class TitleRows {
         }
     }
 
-    /** Stricter than the test of the first line, because a value may contain the two words, and an exported row has a version. */
+    /**
+     * Returns whether a row below the first line is a header. The test is stricter than for the first line, because a
+     * value may contain the words "key" and "value", and an exported row has a version number.
+     */
     private static boolean isLaterHeader(List<String> cells, char separator) {
         return FormatDetector.isHeader(cells)
                 && cells.get(0).matches("[-#\\p{L}\\p{N}_]*")
@@ -72,7 +81,10 @@ final class TitleRows {
         return cells.stream().filter(cell -> !cell.isEmpty()).count();
     }
 
-    /** Wraps the reader of a text without a header, to reject a header that had not yet arrived from a pipe during {@link #skip}. */
+    /**
+     * Wraps the reader of a table that seems to have no header, so that it rejects a header which had not yet arrived
+     * from a pipe when {@link #skipToHeader} ran.
+     */
     static Entries rejectLateHeader(SourceReader text, Entries entries) {
         SourceReader.Place start = text.place();
         return () -> {

@@ -6,7 +6,10 @@ import java.util.List;
 import kvctl.cli.AtFakeNode;
 import org.junit.jupiter.api.Test;
 
-/** One key, several and all with a prefix, as shells, scripts and pipes use them. */
+/**
+ * Tests {@code get}, {@code delete} and {@code keys} with one key, several keys and a prefix, on a terminal and in
+ * pipes.
+ */
 final class KeysTest extends AtFakeNode {
 
     @Test
@@ -121,7 +124,8 @@ final class KeysTest extends AtFakeNode {
                 "put",
                 "-1",
                 "v".repeat(300));
-        for (String key : List.of("-foo", "-count", "-old")) { // In some an option is found.
+        for (String key : List.of("-foo", "-count", "-old")) {
+            // The parser recognizes a short option at the start of some of these keys.
             assertThat(kv.run("get", key)).isEqualTo(2);
             assertThat(kv.err()).contains("goes after --: kvctl get -- " + key + "\n");
         }
