@@ -18,13 +18,13 @@ import kvctl.text.UserException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The file of a backup: what is in it comes out, and damage anywhere is named. */
+/** Tests the backup file format: written rows are read back, and corruption at any offset is detected and located. */
 final class BackupFileTest {
     private static final List<BackupBlock> PARTS = List.of(
             new BackupBlock.Head("demo", "0.2.0", 1_798_000_000_000L, 2),
             new BackupBlock.Shard(0, 7),
             rows("lost", 3),
-            new BackupBlock.Shard(0, 9), // The node was lost, and the shard begins again.
+            new BackupBlock.Shard(0, 9), // Simulates a node failure, after which the backup of shard 0 restarts.
             rows("a", 4),
             rows("b", 9),
             new BackupBlock.Shard(1, 2),
@@ -134,7 +134,7 @@ final class BackupFileTest {
         }
     }
 
-    /** Where each part ends, the last one too. */
+    /** Returns the end offset of each block of the sample backup, including the end marker. */
     private static long[] ends() {
         List<BackupBlock> all = new ArrayList<>(PARTS);
         all.add(new BackupBlock.End());

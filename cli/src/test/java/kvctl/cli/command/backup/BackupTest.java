@@ -15,9 +15,12 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.Test;
 
-/** Which nodes {@code --from} asks. */
+/** Tests how {@code backup --from} chooses the source node for each Raft group. */
 final class BackupTest {
-    /** Nodes that have these roles in groups 1, 2 and so on, and have applied so many entries; without roles: one that is down. */
+    /**
+     * Creates a cluster view with one node per array. Each array holds the node's applied index, followed by its roles
+     * in groups 1, 2 and so on. A node without roles is down.
+     */
     private static ClusterView view(Object[]... said) {
         List<ShardMap.Node> places = new ArrayList<>();
         List<ClusterView.Node> nodes = new ArrayList<>();

@@ -8,7 +8,7 @@ import kvctl.cli.TestConsole;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** In the middle of an upgrade some nodes are older than the command. */
+/** Tests {@code backup} during a rolling upgrade, when some nodes run an older release than the CLI. */
 final class VersionCheckTest {
     @TempDir
     Path temp;

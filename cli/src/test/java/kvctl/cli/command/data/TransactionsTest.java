@@ -13,7 +13,9 @@ import kvctl.protocol.Limits;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Keys that end, counters, transactions and watches on the command line, before a node whose clock the test moves. */
+/**
+ * Tests the commands for TTLs, counters, transactions and watches against a fake node whose clock the test controls.
+ */
 final class TransactionsTest extends AtFakeNode {
 
     @BeforeEach

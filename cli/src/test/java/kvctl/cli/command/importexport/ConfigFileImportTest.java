@@ -143,7 +143,8 @@ final class ConfigFileImportTest extends ImportFixture {
             for (int i = random.nextInt(25); i >= 0; i--) {
                 text.append(pieces[random.nextInt(pieces.length)]);
             }
-            // For a lone backslash at the end of the file, Properties invents an empty key.
+            // End with blank lines, because {@code Properties} returns a spurious empty key for a lone backslash at the
+            // end of the file.
             text.append("\n\n");
             Map<?, ?> expected = readWithJava(text.toString());
             assertThat(readWithImport(text.toString()))
@@ -154,7 +155,10 @@ final class ConfigFileImportTest extends ImportFixture {
         assertThat(compared).isGreaterThan(5_000);
     }
 
-    /** Returns null if the text is malformed or has an empty key, which cannot be stored. */
+    /**
+     * Parses the text with {@code java.util.Properties}. Returns null if the text is malformed or has an empty key,
+     * which cannot be stored.
+     */
     private static Map<?, ?> readWithJava(String text) throws IOException {
         Properties properties = new Properties();
         try {
@@ -165,7 +169,7 @@ final class ConfigFileImportTest extends ImportFixture {
         return properties.containsKey("") ? null : new HashMap<>(properties);
     }
 
-    /** Returns null if the text is rejected. */
+    /** Parses the text with the import command's properties reader. Returns null if the text is rejected. */
     private static Map<?, ?> readWithImport(String text) throws IOException {
         FormatDetector.Choice choice = FormatDetector.Choice.of("properties", null, "x");
         Map<String, String> read = new HashMap<>();

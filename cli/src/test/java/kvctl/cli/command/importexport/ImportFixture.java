@@ -14,7 +14,7 @@ import kvctl.cli.AtFakeNode;
 
 /** Base class for tests that import a text and check what was stored. The file name {@code -} is standard input. */
 abstract class ImportFixture extends AtFakeNode {
-    /** Standard error of the last import. */
+    /** The standard error output of the most recent import. */
     protected String notes;
 
     protected final Map<String, String> imported(String name, String text, String... options) throws IOException {
@@ -47,7 +47,7 @@ abstract class ImportFixture extends AtFakeNode {
         return code;
     }
 
-    /** Returns and deletes all stored keys. */
+    /** Returns all keys and values that the fake node stores, and deletes them. */
     protected final Map<String, String> takeAll() {
         assertThat(kv.run("export", "--no-header")).isZero();
         Map<String, String> stored = new LinkedHashMap<>();

@@ -23,7 +23,10 @@ import kvctl.text.UserException;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 
-/** Files as people and programs save them: what is in them arrives, or the message says which line is why not. */
+/**
+ * Tests {@code import} and {@code export} with hand-written and generated files. Either the content is stored
+ * correctly, or the error gives the line and the reason.
+ */
 final class ImportTest extends AtFakeNode {
 
     private void anotherNode() throws IOException {
@@ -36,7 +39,7 @@ final class ImportTest extends AtFakeNode {
         return Files.writeString(dir.resolve(name), text);
     }
 
-    /** All of these say the same. */
+    /** The same two entries in many different file formats. */
     private static final List<String> TABLES = List.of(
             "key,value\ncity,\"Zürich, CH\"\nsize,\"5\"\" pipe\"\n",
             "\"key\",\"value\"\n\"city\",\"Zürich, CH\"\n\"size\",\"5\"\" pipe\"\n",
@@ -73,7 +76,10 @@ final class ImportTest extends AtFakeNode {
         }
     }
 
-    /** With other line ends it is still ours; only a cell in quotes is the spreadsheet's. */
+    /**
+     * An exported TSV file is still recognized after conversion to CRLF. Only a quoted cell is attributed to a
+     * spreadsheet.
+     */
     @Test
     void whatWasExportedIsReadAlsoWithOtherLineEnds() throws IOException {
         assertThat(kv.run(
@@ -115,7 +121,7 @@ final class ImportTest extends AtFakeNode {
         assertThat(kv.out()).isEqualTo("1,5");
     }
 
-    /** Of each of these somebody would be surprised, whichever way it was read. */
+    /** Each of these inputs has two plausible interpretations, and either one would surprise some users. */
     @Test
     void whatCouldMeanTwoThingsIsAskedBack() throws IOException {
         refused("a 1\nput b 2\n", "2:1: Is 'put' a command or a key?");
@@ -138,7 +144,7 @@ final class ImportTest extends AtFakeNode {
         assertThat(kv.out()).isEqualTo("8080\na b\nC:\\new\n'x'\n");
     }
 
-    /** On slides, in mails and on terminals more stands beside the text. */
+    /** Text that is copied from slides, emails or terminals often includes bullets, quote markers or prompts. */
     @Test
     void whatWasCopiedAlongIsNoKey() throws IOException {
         refused("$ kvctl put a Delhi\n", "1:1: Is '$' the prompt of a terminal, or a key?");
@@ -184,7 +190,7 @@ final class ImportTest extends AtFakeNode {
         refused("| key | value |\n|---|---|\n| a | `b` |\n", "3:7: Does ` belong to the text?");
     }
 
-    /** What separates on the screen separates, or is named. */
+    /** A character that looks like a separator on screen must either act as one or be named in the error. */
     @Test
     void noMessageContradictsTheScreen() throws IOException {
         for (String text : List.of(
@@ -287,7 +293,7 @@ final class ImportTest extends AtFakeNode {
         assertThat(kv.err()).isEqualTo("0 keys written.\n");
     }
 
-    /** Files of {@code consul kv export}, Consul's HTTP API and {@code etcdctl get --prefix / -w json}. */
+    /** Sample output of {@code consul kv export}, Consul's HTTP API and {@code etcdctl get --prefix / -w json}. */
     private static final List<String> OTHER_STORES = List.of(
             "[\n\t{\n\t\t\"key\": \"/city\",\n\t\t\"flags\": 0,\n\t\t\"value\": \"QWdyYQ==\"\n\t},\n"
                     + "\t{\"key\": \"/none\", \"flags\": 0, \"value\": \"\"}]",
@@ -380,19 +386,20 @@ final class ImportTest extends AtFakeNode {
     void aClusterThatFailsIsToldWithTheLine() throws IOException {
         node.mood(FakeNode.Mood.LEADERLESS);
         String words = "import '" + file("x", "a 1\nb 2\n") + "' --timeout 300ms";
-        Awaitility.await() // It is asked again and again: one try may be under way when the time is over.
+        Awaitility.await() // Repeat the command, because one of the client's retries may be in flight when the timeout expires, which gives another exit code.
                 .untilAsserted(() -> assertThat(kv.runConnected(words)).isEqualTo(5));
         assertThat(kv.err()).contains(": Shard ").doesNotContain("written");
     }
 
-    /** Whatever the bytes are. */
+    /** Export and import must round-trip every byte value, in keys and in values. */
     @Test
     void whatIsExportedComesBack() throws IOException {
         StringBuilder rows = new StringBuilder();
         byte[] all = new byte[256];
         for (int i = 0; i < 256; i++) {
             all[i] = (byte) i;
-            rows.append(row(new byte[] {'k', (byte) i}, new byte[] {(byte) i})); // Alone, and between others.
+            // Test each byte both alone and next to other bytes.
+            rows.append(row(new byte[] {'k', (byte) i}, new byte[] {(byte) i}));
             rows.append(row(new byte[] {(byte) i}, new byte[] {'a', (byte) i, 'b'}));
         }
         rows.append(row("all".getBytes(UTF_8), all));
@@ -487,7 +494,7 @@ final class ImportTest extends AtFakeNode {
         return kv.out().replaceAll("\"version\":\\d+,", "");
     }
 
-    /** Whatever is in a file: it is read or refused with a place. */
+    /** Fuzzes the readers: any input must be either parsed or rejected with a line and column. */
     @Test
     void anyTextIsReadOrRefused() throws IOException {
         String[] pieces = {

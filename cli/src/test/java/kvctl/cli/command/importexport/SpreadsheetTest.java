@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** Tests CSV files on their way to and from a spreadsheet: formulas and title rows. */
+/** Tests the exchange of CSV files with spreadsheets: formula escaping and title rows above the header. */
 final class SpreadsheetTest extends ImportFixture {
     @Test
     void formulasAreEscapedAndNumbersAreNot() {
