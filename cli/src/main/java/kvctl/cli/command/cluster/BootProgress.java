@@ -8,8 +8,8 @@ import kvctl.cluster.process.Boot;
 import kvctl.text.Durations;
 
 /**
- * Shows on standard error how far a start is: a line for each node and each group. On a terminal the lines are redrawn
- * in place; elsewhere each step is one plain line. Says each step once.
+ * Reports the progress of node startup on standard error, with one line for each node and each group. On a terminal the
+ * lines are redrawn in place; otherwise each step is printed as a plain line. A repeated step is printed only once.
  */
 public final class BootProgress implements Boot.Progress {
     private final Console console;
@@ -43,7 +43,7 @@ public final class BootProgress implements Boot.Progress {
         }
         lines.put(who, line);
         if (lines.size() >= console.height() && console.height() > 0) {
-            console.note(line); // More lines than the terminal shows cannot be redrawn.
+            console.note(line); // Lines cannot be redrawn in place once they exceed the terminal's height.
             return;
         }
         StringBuilder text = new StringBuilder();

@@ -37,6 +37,10 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
+/**
+ * Implements {@code kvctl cluster certs}, which creates, renews and rotates a cluster's TLS certificates, certificate
+ * authority (CA) and access tokens.
+ */
 @Command(
         name = "certs",
         header = "Create the certificates and tokens for a cluster that other machines can reach.",
@@ -63,13 +67,16 @@ final class CertsCommand implements Callable<Integer> {
     private static final int USUAL_DAYS = 365;
     private static final int MOST_DAYS = 1_000_000;
 
-    /** A change without an outage: whatever anybody shows during a step, everybody has accepted since the step before. */
+    /**
+     * A step in the zero-downtime rotation of a token or certificate authority. Every credential that is presented
+     * during one step has been accepted by all parties since the previous step.
+     */
     private enum Step {
-        /** The new one is accepted, too. */
+        /** The new credential is accepted in addition to the old one. */
         ADD,
-        /** The new one is shown. */
+        /** The new credential is presented instead of the old one, and both are still accepted. */
         SWITCH,
-        /** The old one is no longer accepted. */
+        /** The old credential is no longer accepted. */
         DROP;
 
         String word() {
@@ -137,7 +144,8 @@ final class CertsCommand implements Callable<Integer> {
                 ClusterDir.createDirectories(folder);
                 made.addAll(days == null ? certificates.make(hosts) : certificates.renew(hosts));
             }
-            // A renewal adds no token: a first one for data would lock clients out.
+            // Renewing certificates must not create tokens: adding a data token where there was none would lock clients
+            // out.
             boolean addsTokens = !isStep && (isFirst || days == null);
             for (String name : TOKENS) {
                 if (ofTokens != null
@@ -175,8 +183,9 @@ final class CertsCommand implements Callable<Integer> {
     }
 
     /**
-     * The folders that the cluster uses. An exported topology names those of other machines, which get copies without the authority's
-     * key.
+     * Determines the certificate and token directories that the cluster uses. An exported topology names directories on
+     * other machines, which hold only copies without the CA's private key, so a directory that has the key is
+     * preferred.
      */
     private void findFolders(Topology.Service service, Path usual) {
         if (out != null) {
@@ -222,7 +231,12 @@ final class CertsCommand implements Callable<Integer> {
         }
     }
 
-    /** A certificate is of no use after the end of its authority. @param index of that authority in its file */
+    /**
+     * Rejects a {@code --days} value that extends past the expiry of the certificate authority, because a certificate
+     * is useless once its CA has expired.
+     *
+     * @param index the position of that CA in {@code ca.pem}
+     */
     private void checkAuthorityLasts(Certificates certificates, int index) throws IOException {
         List<Long> ends = certificates.authorityEnds();
         if (days != null && !ends.isEmpty()) {
@@ -239,7 +253,11 @@ final class CertsCommand implements Callable<Integer> {
         }
     }
 
-    /** @return names of what was written */
+    /**
+     * Performs one step of rotating the certificate authority.
+     *
+     * @return the names of the certificates that were written
+     */
     private List<String> changeAuthority(Step step, Certificates certificates, Map<String, List<String>> hosts)
             throws IOException {
         int count = certificates.authorityEnds().size();
@@ -270,13 +288,17 @@ final class CertsCommand implements Callable<Integer> {
         return made;
     }
 
-    /** The token that was added is noted beside its file until the old ones are dropped: the order of the lines does not tell. */
+    /**
+     * Performs one step of rotating a token and returns whether its file was written. The new token is also stored in a
+     * hidden marker file until the old ones are dropped, because the order of lines in the token file does not show
+     * which is new.
+     */
     private boolean changeToken(Step step, String name) throws IOException {
         Path tokens = tokensFolder.resolve(name);
         Path note = tokensFolder.resolve("." + name + ".next");
         List<String> old = Files.exists(tokens) ? Tokens.all(TextDecoder.read(tokens)) : List.of();
         if (old.isEmpty() && name.equals(Access.DATA_FILE)) {
-            return false; // Data is open to all; a first token would lock clients out.
+            return false; // Data access needs no token at present, and adding one would lock clients out.
         } else if (old.isEmpty()) {
             throw nothingToChange(name);
         }
@@ -324,11 +346,11 @@ final class CertsCommand implements Callable<Integer> {
     }
 
     /**
-     * False if the step has been done already.
+     * Returns whether a rotation step still has to be performed, or false if it has already been done.
      *
-     * @param hasNext a new one was added, and is not in use yet
-     * @param accepted how many there are, old and new
-     * @throws UserException if the step before it has not been done
+     * @param hasNext whether a new credential has been added but is not in use yet
+     * @param accepted the number of accepted credentials, old and new
+     * @throws UserException if the preceding step has not been done
      */
     private boolean isDue(String option, Step step, boolean hasNext, int accepted) {
         if (step == Step.SWITCH && accepted < 2 || step == Step.DROP && hasNext) {
@@ -353,7 +375,10 @@ final class CertsCommand implements Callable<Integer> {
                 + step.word();
     }
 
-    /** Rows are for what was written; the ends of the other certificates are notes. */
+    /**
+     * Prints a row for each certificate or token that was written, and a note with the expiry date of each unchanged
+     * certificate.
+     */
     private void show(List<String> made, Map<String, List<String>> hosts, List<Long> authorityEnds) throws IOException {
         Map<String, String> ends = new LinkedHashMap<>();
         if (!authorityEnds.isEmpty()) {
@@ -393,7 +418,10 @@ final class CertsCommand implements Callable<Integer> {
         return hosts;
     }
 
-    /** The host as the topology has it, and its addresses as far as they are known here. */
+    /**
+     * Returns the subject alternative names for a node's certificate: the host as given in the topology, the addresses
+     * that it resolves to on this machine, and the loopback names.
+     */
     private static Set<String> namesOf(String host) {
         Set<String> names = new LinkedHashSet<>(List.of(host));
         try {
@@ -401,10 +429,11 @@ final class CertsCommand implements Callable<Integer> {
                 names.add(address.getHostAddress());
             }
         } catch (UnknownHostException e) {
-            // Its name will do.
+            // The host name alone is sufficient.
         }
+        // Clients connect through loopback when a container's port is published or a port is forwarded.
         names.addAll(List.of(
-                "localhost", Topology.DEFAULT_HOST)); // Where a container's port is published, or one forwarded.
+                "localhost", Topology.DEFAULT_HOST));
         return names;
     }
 

@@ -30,6 +30,10 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
+/**
+ * Implements {@code kvctl cluster clean}, which removes orphaned node processes and stale files that failed commands
+ * left behind.
+ */
 @Command(
         name = "clean",
         header = "Remove what failed commands left behind, such as unknown processes and records of dead ones.",
@@ -51,10 +55,10 @@ final class CleanCommand implements Callable<Integer> {
             description = "Don't ask before ending processes and deleting data that belongs to no cluster.")
     private boolean yes;
 
-    /** One thing to clean; some are not done without a yes. */
+    /** A leftover process or file, with the action that removes it and whether the user must confirm that action. */
     private record Find(String what, String where, Cleaning cleaning, boolean asks) {}
 
-    /** How it is done. */
+    /** An action that removes one leftover process or file. */
     private interface Cleaning {
         void run() throws IOException;
     }
@@ -102,7 +106,10 @@ final class CleanCommand implements Callable<Integer> {
                 + "?";
     }
 
-    /** Node processes on data below this home that no run file names. */
+    /**
+     * Finds orphaned node processes: those whose data directory is under {@code home} but whose pid is not in any run
+     * file.
+     */
     private static List<Find> processes(Path home) {
         Set<Long> known = new HashSet<>();
         for (ClusterDir dir : ClusterDir.all(home)) {
@@ -138,7 +145,10 @@ final class CleanCommand implements Callable<Integer> {
         return false;
     }
 
-    /** Of a checkpoint that was cut short; while one is being made, its maker holds the lock. */
+    /**
+     * Finds the files of an interrupted {@code checkpoint save}. A save that is still in progress holds the cluster
+     * lock, so its files are not reported.
+     */
     private List<Find> unfinished(ClusterDir dir) throws IOException {
         Path folder = Checkpoint.unfinished(dir);
         if (!dir.exists() || !Files.exists(folder)) {
@@ -159,7 +169,8 @@ final class CleanCommand implements Callable<Integer> {
     private static List<Find> files(ClusterDir dir) throws IOException {
         List<Find> finds = new ArrayList<>();
         if (!dir.exists()) {
-            boolean hasData = hasData(dir); // Of a purge that was cut short, or of a cluster that was damaged.
+            // Data can be left over from an interrupted purge or from a cluster whose metadata is corrupt.
+            boolean hasData = hasData(dir);
             finds.add(new Find(
                     hasData ? "data without a cluster" : "directory without a cluster",
                     dir.root().toString(),

@@ -16,15 +16,18 @@ import kvctl.cluster.local.Swap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/** Keeps two commands from changing one cluster at the same time. The system frees it when its holder ends, however. */
+/**
+ * An exclusive file lock that prevents two commands from changing the same cluster concurrently. The operating system
+ * releases the lock when the holding process exits, even if it crashes.
+ */
 public final class ClusterLock implements AutoCloseable {
     private static final long STEP_MS = 20;
 
     private static final long WAIT_MS = 5_000;
 
     /**
-     * Files that this process has locked. Asked before one is opened: closing a second handle would free the lock of the first
-     * (POSIX).
+     * The lock files that this process holds. The set is checked before a file is opened, because under POSIX closing a
+     * second descriptor for a file releases the lock held through the first.
      */
     private static final Set<Path> OWN = ConcurrentHashMap.newKeySet();
 
@@ -36,17 +39,27 @@ public final class ClusterLock implements AutoCloseable {
         this.channel = channel;
     }
 
-    /** What is done under the lock. */
+    /** An action that runs while the cluster lock is held. */
     public interface Work<T> {
         T run() throws IOException;
     }
 
-    /** Does it under the lock. @throws UserException if another command holds the lock and goes on holding it */
+    /**
+     * Runs an action while holding the cluster lock, and returns its result.
+     *
+     * @throws UserException if another command still holds the lock after the default timeout
+     */
     public static <T> T holding(Shell shell, ClusterDir dir, Work<T> work) throws IOException {
         return holding(shell, dir, WAIT_MS, () -> false, work);
     }
 
-    /** As above. @param cancelled asked while it waits; true ends that, and null is returned */
+    /**
+     * Runs an action while holding the cluster lock, and returns its result. Waits for the lock for {@code waitMs} or
+     * the default timeout, whichever is longer.
+     *
+     * @param cancelled polled while waiting for the lock; if it returns true, the action is skipped and null is
+     *     returned
+     */
     public static <T> T holding(Shell shell, ClusterDir dir, long waitMs, BooleanSupplier cancelled, Work<T> work)
             throws IOException {
         Optional<ClusterLock> lock = shell.poll(
@@ -71,7 +84,12 @@ public final class ClusterLock implements AutoCloseable {
         }
     }
 
-    /** @throws UserException if the command was made for other nodes than there are then */
+    /**
+     * Completes the file swap of an interrupted checkpoint restore, if there is one.
+     *
+     * @throws UserException if this changes the cluster's nodes, because the calling command was prepared for the
+     *     previous ones
+     */
     private static void finishRestore(Shell shell, ClusterDir dir) throws IOException {
         if (!Swap.isUnderWay(dir)) {
             return;
@@ -90,7 +108,7 @@ public final class ClusterLock implements AutoCloseable {
         }
     }
 
-    /** Empty if another command holds it. */
+    /** Tries to acquire the cluster lock without waiting. Returns empty if another command holds it. */
     public static Optional<ClusterLock> take(ClusterDir dir) throws IOException {
         ClusterDir.createDirectories(dir.root());
         Path file = dir.root().resolve("lock").toAbsolutePath().normalize();
@@ -98,7 +116,7 @@ public final class ClusterLock implements AutoCloseable {
         return Optional.ofNullable(channel).map(open -> new ClusterLock(file, open));
     }
 
-    /** Null: another process has it. */
+    /** Opens and locks the file. Returns null if another process holds the lock. */
     private static FileChannel locked(Path file) throws IOException {
         FileChannel channel = null;
         boolean isLocked = false;

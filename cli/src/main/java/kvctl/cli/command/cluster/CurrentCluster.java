@@ -7,11 +7,14 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Home;
 
-/** Which cluster is meant by commands that name none, and what people are told when that becomes another one. */
+/** Resolves the current cluster, which commands use when none is named, and notifies the user when it changes. */
 final class CurrentCluster {
     private CurrentCluster() {}
 
-    /** That of the prompt or of the environment, else that of this machine; empty if it can't be known. */
+    /**
+     * Returns the cluster selected in the REPL or by the environment, or else this machine's current cluster. Returns
+     * empty if it cannot be determined.
+     */
     static Optional<ClusterDir> of(Shell shell) {
         Path home = Home.of(shell.console().env());
         String own = shell.base().cluster();
@@ -22,12 +25,13 @@ final class CurrentCluster {
                             .filter(dir -> dir.name().equals(own))
                             .findFirst();
         } catch (UncheckedIOException e) {
-            return Optional.empty(); // The files of another cluster are damaged.
+            return Optional.empty(); // The files of some other cluster are corrupt.
         }
     }
 
     /**
-     * Says so if commands go elsewhere than before, and how to get back: the next write may be meant for the old one.
+     * Tells the user if the current cluster has changed and how to switch back, because their next write may be
+     * intended for the previous cluster.
      */
     static void tell(Shell shell, Optional<ClusterDir> before, Optional<ClusterDir> now) {
         if (now.isEmpty()

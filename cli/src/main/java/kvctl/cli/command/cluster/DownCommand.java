@@ -22,6 +22,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/** Implements {@code kvctl cluster down}, which stops the nodes of local clusters and optionally deletes their data. */
 @Command(
         name = "down",
         header = "Stop a cluster; its data is kept.",
@@ -91,7 +92,7 @@ public final class DownCommand implements Callable<Integer> {
                     if (!all) {
                         throw e;
                     }
-                    int failed = shell.errors().report(e); // The others can be brought down all the same.
+                    int failed = shell.errors().report(e); // Continue with the remaining clusters despite this failure.
                     code = code == 0 ? failed : code;
                 }
             }
@@ -101,7 +102,10 @@ public final class DownCommand implements Callable<Integer> {
         return code;
     }
 
-    /** Once the nodes have stopped: while they run, it would take half of a small machine from them. */
+    /**
+     * Builds any missing class data sharing archives in the background. Call this only after the nodes have stopped,
+     * because on a small machine the build would take half of the resources away from them.
+     */
     static void buildArchives(Shell shell) {
         new CdsArchive(shell.console().env(), NodeLauncher.jar()).buildLater();
     }

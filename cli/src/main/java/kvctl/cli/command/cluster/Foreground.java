@@ -19,11 +19,17 @@ import kvctl.node.external.ProgramDiagnostic;
 import kvctl.node.topology.Topology;
 import kvctl.text.Durations;
 
-/** The life of {@code cluster up} after the start, when it was not told to detach. */
+/**
+ * Supervises a cluster that {@code cluster up} started without {@code --detach}. It runs the REPL or waits for a
+ * signal, and then stops the nodes.
+ */
 final class Foreground {
     private static final long STEP_MS = 200;
 
-    /** It comes a moment after the end, and on a busy machine some moments. */
+    /**
+     * How long to wait for the exit code of a dead node. The code becomes available shortly after the process exits,
+     * but can be delayed on a busy machine.
+     */
     private static final long EXIT_CODE_MS = 10_000;
 
     private final Shell shell;
@@ -38,7 +44,11 @@ final class Foreground {
         this.interrupts = interrupts;
     }
 
-    /** @param commands let the user talk to the cluster until the user leaves; null: waits for a signal */
+    /**
+     * Runs until the user or another command ends the session, stops the nodes and returns the exit code.
+     *
+     * @param commands runs the REPL until the user leaves it; if null, this method waits for a signal instead
+     */
     int run(Runner commands) throws IOException {
         if (commands != null) {
             Settings base = shell.base();
@@ -85,9 +95,11 @@ final class Foreground {
         }
     }
 
-    /** Stops what runs; a second signal meanwhile kills it. */
+    /** Stops the running nodes gracefully. A second signal during the shutdown kills them. */
     private int stop(int code) throws IOException {
-        if (!isOurs()) { // Somebody brings it down, or has, and perhaps up again: that is his then.
+        if (!isOurs()) {
+            // Another command is stopping the cluster, or has stopped and perhaps restarted it. That command now owns
+            // the nodes.
             awaitGone();
             return code;
         }

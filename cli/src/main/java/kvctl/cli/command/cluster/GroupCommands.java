@@ -2,7 +2,10 @@ package kvctl.cli.command.cluster;
 
 import picocli.CommandLine.Command;
 
-/** The commands that only stand above others. */
+/**
+ * Holds the parent commands {@code cluster}, {@code node} and {@code checkpoint}, which only group subcommands and
+ * provide help text.
+ */
 final class GroupCommands {
     private GroupCommands() {}
 

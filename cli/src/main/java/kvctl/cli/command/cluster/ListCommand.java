@@ -16,6 +16,7 @@ import kvctl.cluster.process.ProcessManager;
 import kvctl.text.FileError;
 import picocli.CommandLine.Command;
 
+/** Implements {@code kvctl cluster list}, which lists the user's local clusters and marks the current one. */
 @Command(
         name = "list",
         header = "List your clusters on this machine.",

@@ -11,7 +11,10 @@ import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.node.topology.Topology;
 
-/** The nodes of a shell's cluster if it runs on this machine, killed and started as the commands do it, with their errors. */
+/**
+ * Kills and starts the node processes of the shell's local cluster. It behaves like the {@code kill} and {@code start}
+ * commands and reports the same errors.
+ */
 public record LocalProcesses(Shell shell) implements RunningCluster.Processes {
     @Override
     public void kill(Collection<String> nodes) {

@@ -15,18 +15,22 @@ import kvctl.cluster.process.ProcessManager;
 import kvctl.node.topology.Topology;
 import kvctl.text.Durations;
 
-/** Starts nodes of a cluster that was started before, on the data and ports that they have. */
+/** Starts, stops and restarts nodes of an existing local cluster, reusing their data directories and ports. */
 public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
     private static final long WAIT_MS = 30_000;
 
-    /** Most time until nodes are there: what the user said of that, or half a minute, or as long as a request may take. */
+    /**
+     * Returns how long to wait for nodes to start: the value of {@code --wait} if given, or else the larger of 30
+     * seconds and the request timeout.
+     */
     public static long waitMs(Shell shell, String wait) {
         return wait == null ? Math.max(WAIT_MS, shell.settings().requestMs()) : Durations.parseMs(wait);
     }
 
     /**
-     * The launcher that watched over the nodes before watches over the new processes, if it still lives. A node that
-     * answers is started: what keeps it from its leaders is told, and no error.
+     * Starts nodes and waits up to {@code waitMs} for them to become ready. The new processes are tied to the cluster's
+     * launcher process if that is still alive. A node counts as started once it responds; anything that keeps it from
+     * reaching its leaders is reported as a note, not as an error.
      */
     public void start(List<Topology.Node> nodes, long waitMs) throws IOException {
         Boot boot = begin(nodes, new BootProgress(shell));
@@ -35,7 +39,10 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
         }
     }
 
-    /** As above, but a leader out of reach is an error, too: somebody waits for what the nodes copy from there. */
+    /**
+     * Starts nodes like {@link #start}, but fails if a leader is unreachable, because the caller is waiting for the
+     * nodes to copy data from their leaders.
+     */
     public void join(List<Topology.Node> nodes, long waitMs) throws IOException {
         Boot boot = begin(nodes, new BootProgress(shell));
         if (waitMs > 0 && boot.await(waitMs, shell::isCancelled) && boot.lack() != null) {
@@ -43,11 +50,13 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
         }
     }
 
-    /** As above, and does not wait. */
+    /** Launches the node processes and returns without waiting for them to become ready. */
     public Boot begin(List<Topology.Node> nodes, BootProgress progress) throws IOException {
         ProcessManager fleet = new ProcessManager(dir);
         if (fleet.alive(names(topology.present())).isEmpty()) {
-            dir.makeToken(); // A cluster that was made before there were tokens gets one, but not half of it.
+            // Gives a token to a cluster created by a release without tokens. All nodes must be down, so that they all
+            // start using it together.
+            dir.makeToken();
         }
         Launch launch = dir.launch().map(Launch::now).orElse(Launch.PLAIN);
         for (Topology.Node node : nodes) {
@@ -70,11 +79,12 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
     }
 
     /**
-     * Empties a cluster whose data was in memory, if all its nodes are down. A controller that begins anew would not know
-     * the nodes that came since, and would wait for those that went; so all that there are begin the cluster.
+     * Resets an in-memory cluster to an empty state if all its nodes are down. A controller that starts from scratch
+     * would not know the nodes added since the cluster was created and would wait for those removed, so the current
+     * nodes become the initial members.
      *
-     * @param text for the user, if there was any data
-     * @return the topology that it has from now on, to be written down; the same if nothing is forgotten
+     * @param text the message to show if any data was discarded
+     * @return the topology that the caller must store and use from now on; unchanged if the cluster was not reset
      */
     static Topology forget(Shell shell, ClusterDir dir, Topology topology, String text) throws IOException {
         ProcessManager fleet = new ProcessManager(dir);
@@ -83,7 +93,8 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
         }
         Topology anew = InitialTopology.of(topology);
         if (!anew.equals(topology) && Files.notExists(dir.appliedFile())) {
-            // The file that it was made from goes on being its file.
+            // Record the old topology as applied, so that the original topology file is still accepted for this
+            // cluster.
             ClusterDir.writeAtomically(dir.appliedFile(), topology.toYaml().getBytes(StandardCharsets.UTF_8));
         }
         if (fleet.forget(topology)) {
@@ -92,17 +103,22 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
         return anew;
     }
 
-    /** What is done while nodes are down. */
+    /** An action that runs during a restart, after the nodes have stopped and before they start again. */
     public interface Between {
         void run() throws IOException;
     }
 
-    /** Stops in order those that run, and starts all, at the same time. */
+    /**
+     * Gracefully stops those of the given nodes that are running, runs {@code whileStopped}, and then starts all the
+     * given nodes together.
+     */
     public void restart(List<Topology.Node> nodes, Between between, long waitMs) throws IOException {
         stop(new ProcessManager(dir).alive(names(nodes)));
         if (nodes.size() == topology.present().size()) {
+            // The external program may have been replaced, so discard the program host and the state that the previous
+            // program reported to it.
             new ProcessManager(dir)
-                    .endStage(); // The program may be another one now, which knows nothing of what the last one said.
+                    .endStage();
         }
         between.run();
         start(nodes, waitMs);

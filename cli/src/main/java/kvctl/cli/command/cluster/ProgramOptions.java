@@ -6,7 +6,7 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Option;
 
-/** The options of {@code cluster up} for somebody's own program. */
+/** The options of {@code cluster up} that run a user's external program on each node instead of kvctl's own store. */
 final class ProgramOptions {
     @Option(
             names = "--program",
@@ -24,9 +24,9 @@ final class ProgramOptions {
     private String speaks;
 
     /**
-     * Null if none was asked for.
+     * Returns the external program that the options describe, or null if {@code --program} was not given.
      *
-     * @param waitMs that the user gives the nodes to start; 0: nothing was said
+     * @param waitMs the startup timeout from {@code --wait}, or 0 if it was not given
      */
     Program program(long waitMs) {
         if (command != null && command.isBlank()) {

@@ -14,6 +14,7 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 
+/** Implements {@code kvctl setup}, which builds the class data sharing (CDS) archives that speed up JVM startup. */
 @Command(
         name = "setup",
         header = "Prepare kvctl for this version of Java, so that nodes and commands start faster.",

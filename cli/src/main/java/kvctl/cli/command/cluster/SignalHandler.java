@@ -10,8 +10,8 @@ import kvctl.text.ExitCode;
 import org.jline.utils.Signals;
 
 /**
- * Ctrl-C, the terminal's hang-up and SIGTERM while this process has nodes to look after. The first asks for an orderly
- * end, the second does not wait for it.
+ * Handles SIGINT (Ctrl-C), SIGHUP and SIGTERM while this process supervises nodes. The first signal requests a graceful
+ * shutdown, and the second forces an immediate exit.
  */
 final class SignalHandler implements AutoCloseable {
     private final CountDownLatch first = new CountDownLatch(1);
@@ -21,8 +21,11 @@ final class SignalHandler implements AutoCloseable {
     private volatile Runnable onFirst = () -> {};
 
     /**
-     * @param isProcess whether the signals are for this command; no others are taken
-     * @param onSecond ends everything at once
+     * Installs the signal handlers.
+     *
+     * @param isProcess whether this command owns the process and therefore its signals; if false, no handlers are
+     *     installed
+     * @param onSecond the action that terminates everything immediately on a second signal
      */
     SignalHandler(boolean isProcess, Runnable onSecond) {
         if (!isProcess) {
@@ -42,7 +45,10 @@ final class SignalHandler implements AutoCloseable {
                 });
     }
 
-    /** Runs in the signal's thread, at once if the signal was there before. */
+    /**
+     * Sets the action to run on the first signal, in the signal handler's thread. If a signal has already arrived, the
+     * action runs immediately in the calling thread.
+     */
     void onFirst(Runnable action) {
         onFirst = action;
         if (code() != 0) {
@@ -50,17 +56,17 @@ final class SignalHandler implements AutoCloseable {
         }
     }
 
-    /** The orderly end has begun: a signal from now on means that the user has no patience. */
+    /** Records that the graceful shutdown has begun, so that any further signal forces an immediate exit. */
     void nextIsSecond() {
         ending.set(true);
     }
 
-    /** What this process is to return; 0 if nothing came yet. */
+    /** Returns the exit code that corresponds to the first signal, or 0 if no signal has arrived. */
     int code() {
         return code.get();
     }
 
-    /** Waits for the first signal; true if it is there. */
+    /** Waits up to the given time for the first signal and returns whether it has arrived. */
     boolean await(long ms) throws InterruptedException {
         return first.await(ms, TimeUnit.MILLISECONDS);
     }

@@ -1,25 +1,34 @@
 /**
- * Commands that start, stop, choose and clean up whole clusters of this machine. Their state is in {@code kvctl.cluster.local}, their
- * processes are in {@code kvctl.cluster.process}.
+ * Commands that start, stop, select and clean up local clusters, that is, clusters whose nodes all run on this machine.
+ * {@code kvctl.cluster.local} manages their files and {@code kvctl.cluster.process} manages their processes.
  *
- * <p>Nodes ignore SIGINT, SIGHUP and SIGTSTP, since a terminal sends these to everything in front of it. Without {@code
- * --detach} they are told the launcher's pid and start and end when it is gone, also after {@code kill -9}; nodes that
- * are started later by another command are tied to the same launcher. With {@code --detach} nothing ties them: they have a
- * session of their own, so that they outlive whoever ends the script that started them with all its processes.
+ * <p>Nodes ignore SIGINT, SIGHUP and SIGTSTP, because a terminal sends these signals to the whole foreground process
+ * group. Without {@code --detach}, each node receives the pid and start time of the launcher (the {@code cluster up}
+ * process) and exits when the launcher is gone, even after {@code kill -9}. Nodes that another command starts later are
+ * tied to the same launcher. With {@code --detach} there is no launcher and the nodes run in their own session, so they
+ * survive when the script that started them is terminated together with all its processes.
  *
- * <p>Decisions: {@code cluster up} on a cluster that runs is success only with {@code --detach}, if it was started
- * detached, all nodes run and the topology is the same; else exit code 8. Of two at the same moment the second waits and
- * looks then. A cluster's members and shards are fixed by
- * its data, ports and other settings may change between two starts, and without a file or numbers the recorded ones
- * hold. {@code cluster up} without any word starts the current cluster again ({@link
- * kvctl.cluster.local.ClusterDir#current}) and makes a new one only where there is none: after a reboot the data must not
- * look as if it were gone. Whoever turns commands to another cluster by a start or a stop is told. {@code start all}
- * and the like act on the nodes that are not yet so. A named node that can't become so is exit code 7: one that is dead can't be paused. A node
- * that ends while it starts is exit code 8, with its own words. Several nodes are restarted one after the other unless
- * {@code --at-once} is given: {@link kvctl.cli.command.node.RollingRestart} says how clients hardly notice.
+ * <p>Design decisions:
+ * <ul>
+ * <li>{@code cluster up} on a running cluster succeeds only if {@code --detach} is given, the cluster was started
+ *     detached, all nodes are running and the topology is unchanged. Otherwise the exit code is 8. If two such commands
+ *     run concurrently, the second waits for the first and then checks the cluster.
+ * <li>A cluster's data fixes its members and shards. Ports and other settings may change between starts. Without a
+ *     topology file or options such as {@code --nodes}, the stored values apply.
+ * <li>{@code cluster up} without arguments starts the current cluster again
+ *     ({@link kvctl.cluster.local.ClusterDir#current}) and creates a cluster only if none exists, so that data does not
+ *     appear to be lost after a reboot.
+ * <li>The user is notified when starting or stopping a cluster changes the current cluster.
+ * <li>{@code start all} and similar commands skip nodes that are already in the target state. Naming a node that cannot
+ *     reach the target state, for example pausing a dead node, gives exit code 7. A node that exits during startup
+ *     gives exit code 8, and its own error message is shown.
+ * <li>Several nodes are restarted one at a time unless {@code --at-once} is given.
+ *     {@link kvctl.cli.command.node.RollingRestart} describes how this minimizes the impact on clients.
+ * </ul>
  *
- * <p>{@code kvctl setup} makes archives of loaded classes: on two busy cores a node then took 1.2 s of processor time
- * to start instead of 2.1 s, and 74 MB instead of 92 MB. Where there are none, {@code cluster up} has them made in the
- * background, once for each jar and each Java.
+ * <p>{@code kvctl setup} builds class data sharing (CDS) archives. On two busy cores they reduced a node's startup from
+ * 2.1 s to 1.2 s of CPU time, and its memory from 92 MB to 74 MB. If the archives are missing, they are built in the
+ * background after {@code cluster down} or a foreground {@code cluster up} has stopped the nodes, once for each
+ * combination of jar and JVM.
  */
 package kvctl.cli.command.cluster;
