@@ -26,20 +26,28 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * A topology file that was edited after its cluster was made, and the commands that bring the running cluster there. Groups
- * get their new replicas before they lose old ones, and nodes go last.
+ * The difference between a running cluster and its edited topology file, expressed as the kvctl commands that make the
+ * cluster match the file. Groups gain their new replicas before they lose old ones, and nodes are removed last.
  */
 record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String>> commands) {
-    /** A node that is busy is heard all the same: the commands follow from what it says. */
+    /**
+     * Timeout for status requests. It is long enough for a busy node to respond, because the commands are derived from
+     * the responses.
+     */
     private static final int ASK_MS = 2_000;
 
-    /** A node that goes has the replicas of all others spread anew, which may not be as the file has them. */
+    /**
+     * Limit on how often the difference is computed and applied. Removing a node rebalances the replicas across the
+     * remaining nodes, and the result may differ from the file.
+     */
     private static final int ROUNDS = 3;
 
     /**
-     * Null if the cluster does not run, or can't be brought there.
+     * Compares a running cluster with a topology file. Returns null if the cluster is not running, cannot be changed to
+     * match the file, or needs no comparison because the file's members are unchanged.
      *
-     * @param anew look at what it has by now, also where the file says what it always said
+     * @param anew whether to compare with the live cluster even if the file's members have not changed since it was
+     *     last used
      */
     static TopologyDiff of(Path home, Path file, String name, boolean anew) {
         try {
@@ -62,7 +70,10 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
         }
     }
 
-    /** From what the cluster is at this moment; null if none of its nodes says so. */
+    /**
+     * Queries the cluster's current shard map and returns the commands that lead to the desired topology, or null if no
+     * node reports a shard map.
+     */
     private static List<List<String>> commands(ClusterDir dir, Topology wanted) {
         ShardMap now = Survey.of(dir, dir.endpoints().nodes(), ASK_MS).map();
         if (now == null) {
@@ -70,28 +81,37 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
         }
         Topology recorded = StoredTopology.read(dir);
         Predicate<String> isDown = node -> !dir.state(node).alive() && recorded.present(node) != null;
-        // One that is down and not recorded was added, and could not be started: that is done once more.
+        // A member that is down and missing from the stored topology was added but failed to start, so it is added
+        // again.
         Predicate<String> isHere =
                 node -> now.nodes().stream().anyMatch(each -> each.name().equals(node))
                         && (isDown.test(node) || dir.state(node).alive());
         return commands(now, wanted, isHere, isDown);
     }
 
-    /** Only its members can differ from what the cluster was made with. */
+    /**
+     * Returns whether the desired topology keeps the shard count and storage type. These are fixed when a cluster is
+     * created; only its members can change.
+     */
     private static boolean fits(Topology wanted, Topology recorded) {
         return wanted.shards() == recorded.shards()
                 && wanted.service().storage() == recorded.service().storage();
     }
 
-    /** The cluster was brought to this already; what changed since then was changed by hand. */
+    /**
+     * Returns whether this topology has already been applied to the cluster, in which case any remaining difference
+     * comes from later manual changes.
+     */
     static boolean isDone(ClusterDir dir, Topology wanted) {
         Path done = dir.appliedFile();
         return Files.exists(done) && UpPlan.sameMembers(wanted, Topology.read(done));
     }
 
     /**
-     * @param isHere the node was added and started, at some time
-     * @param isDown it was, and does not run
+     * Returns the commands that transform the current shard map into the desired topology.
+     *
+     * @param isHere tests whether a node has been added and started at some point
+     * @param isDown tests whether such a node is not running at present
      */
     static List<List<String>> commands(
             ShardMap now, Topology wanted, Predicate<String> isHere, Predicate<String> isDown) {
@@ -135,7 +155,10 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
         return commands;
     }
 
-    /** As the file has it; nodes that are gone are replaced, first by those that have a replica already. */
+    /**
+     * Returns the nodes that should host the controller's replicas: those named in the file, with removed nodes
+     * replaced by others, preferably ones that already have a controller replica.
+     */
     private static List<String> controller(Topology wanted, List<String> before, List<String> present) {
         List<String> named = names(wanted, wanted.controller());
         int size = Math.min(named.size(), present.size());
@@ -175,7 +198,9 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
         return nodeIds.stream().map(id -> topology.node(id).name()).toList();
     }
 
-    /** Names of the settings that nodes were started with and that the file has otherwise. */
+    /**
+     * Returns the names of the settings whose values in the file differ from those that the nodes were started with.
+     */
     static Set<String> settings(Topology now, Topology wanted) {
         Set<String> differing = new TreeSet<>();
         compare(fields(now.service()), fields(wanted.service()), differing);
@@ -191,7 +216,10 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
         return differing;
     }
 
-    /** Where a node was added the cluster has written down, and no start changes that. */
+    /**
+     * Returns the correct topology line for each added node that has a different address in the file. The cluster
+     * stores the address at which a node was added, and a restart does not change it.
+     */
     private static List<String> addedElsewhere(Topology now, Topology wanted) {
         return now.present().stream()
                 .filter(Topology.Node::added)
@@ -243,7 +271,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
         return all;
     }
 
-    /** The command as it is typed in a shell. */
+    /** Formats a command as the user would type it in a shell. */
     private String line(List<String> command) {
         return "kvctl -c " + dir.name() + " " + UpCommand.shellWords(command);
     }
@@ -256,7 +284,10 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
         return 0;
     }
 
-    /** To say what would have to happen. */
+    /**
+     * Returns the error for a changed topology file without {@code --apply}. Its hint lists the commands that would be
+     * run.
+     */
     UserException error() {
         List<String> hint =
                 new ArrayList<>(List.of("--apply makes the changes while the cluster runs, with these " + "commands:"));
@@ -267,7 +298,12 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
                 String.join("\n", hint));
     }
 
-    /** @return the exit code of the first command that fails; the same again goes on from there */
+    /**
+     * Runs the commands that make the cluster match the file. After a failure, applying the file again continues where
+     * this attempt stopped.
+     *
+     * @return the exit code of the first command that fails, or 0
+     */
     int apply(Shell shell, Runner runner) throws IOException {
         List<List<String>> next = commands;
         for (int round = 0; round < ROUNDS && next != null && !next.isEmpty(); round++) {
@@ -293,7 +329,11 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
         return 0;
     }
 
-    /** What no command changes while the nodes run. @return false if there is nothing */
+    /**
+     * Reports the differences that cannot be applied while the nodes are running.
+     *
+     * @return whether there were any
+     */
     private boolean tellWhatIsLeft(Shell shell) {
         Topology now = StoredTopology.read(dir);
         List<String> stay = addedElsewhere(now, wanted);

@@ -9,8 +9,8 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * A topology that does not fit the data that its cluster has. The hint names the ways that keep the data first, and
- * says of the one that does not what it costs.
+ * Builds the error for a requested topology that is incompatible with a cluster's existing data. The hint first lists
+ * the options that keep the data, and then the one that deletes it, with a warning.
  */
 record TopologyMismatch(Path home, ClusterDir dir, Topology recorded, Topology wanted) {
     private static final List<String> FIXED =
@@ -35,7 +35,10 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology recorded, Topology w
                                 + "' for good, so that you can use the name again"));
     }
 
-    /** Members can change while the cluster runs. */
+    /**
+     * Returns a hint about {@code --apply} if only the members differ, since these can be changed while the cluster
+     * runs. Otherwise returns an empty string.
+     */
     private String bringsItThere(UpPlan.UpRequest wish) {
         boolean onlyMembers = fixed(recorded).subList(1, 3).equals(fixed(wanted).subList(1, 3));
         return wish.file() == null || !onlyMembers || wanted.program() != null
@@ -60,7 +63,7 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology recorded, Topology w
         return FIXED.get(i) + " (" + before.get(i) + "; now " + now.get(i) + ")";
     }
 
-    /** One for each of {@link #FIXED}. */
+    /** Returns the topology's value for each entry of {@link #IMMUTABLE_PROPERTIES}, in the same order. */
     private static List<String> fixed(Topology topology) {
         return List.of(
                 topology.nodes().stream().map(Topology.Node::name).collect(Collectors.joining(", ")),
@@ -76,7 +79,10 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology recorded, Topology w
         return nodeIds.stream().map(id -> topology.node(id).name()).collect(Collectors.joining(" "));
     }
 
-    /** The new topology beside the old one, under a name and, if need be, on ports that are free. */
+    /**
+     * Returns a hint on how to start the requested topology as a second cluster, with an unused name and, if necessary,
+     * different ports.
+     */
     private String another(UpPlan.UpRequest wish, boolean running) {
         int number = 2;
         while (ClusterDir.of(home, dir.name() + number).exists()) {

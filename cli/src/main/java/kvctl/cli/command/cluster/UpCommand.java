@@ -32,6 +32,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code kvctl cluster up}, which creates or restarts a local cluster, or applies an edited topology file to
+ * a running one.
+ */
 @Command(
         name = "up",
         header = "Start a cluster of node processes on this machine.",
@@ -121,7 +125,7 @@ final class UpCommand implements Callable<Integer> {
     @Option(names = "--insecure", description = "Accept connections from other machines even without TLS and tokens.")
     private boolean insecure;
 
-    /** Nodes run that end with this command if it is ended in a hurry. */
+    /** True while this command owns running nodes that it must kill if a second signal forces it to exit. */
     private volatile boolean isStarting;
 
     UpCommand(Shell shell, Runner commands) {
@@ -156,7 +160,8 @@ final class UpCommand implements Callable<Integer> {
         Optional<ClusterDir> before = CurrentCluster.of(shell);
         try (SignalHandler interrupts = new SignalHandler(shell.console().isProcess(), () -> giveUp(fleet, plan))) {
             BootProgress progress = new BootProgress(shell);
-            // Another command may be starting it just now: what is to be done is known when that one is through.
+            // Another command may be starting the same cluster right now, so the plan is computed again once the lock
+            // is held.
             Boot boot = ClusterLock.holding(
                     shell,
                     plan.dir(),
@@ -171,7 +176,10 @@ final class UpCommand implements Callable<Integer> {
         }
     }
 
-    /** What follows when its nodes answer. Those groups serve that have leaders, also if others never get one. */
+    /**
+     * Prints the result once the nodes respond and, unless detached, supervises them in the foreground. If some groups
+     * have no leader, the cluster keeps running, because the other groups can still serve requests.
+     */
     private int goOn(UpPlan plan, Boot boot, Optional<ClusterDir> before, long readyMs, SignalHandler interrupts)
             throws IOException {
         Settings follow = shell.base().withCluster(plan.dir().name());
@@ -183,7 +191,7 @@ final class UpCommand implements Callable<Integer> {
             show(plan, boot.groups(), readyMs);
         }
         CurrentCluster.tell(shell, before, CurrentCluster.of(shell));
-        shell.base(follow); // What follows in a script means it, whatever $KVCTL_CLUSTER says.
+        shell.base(follow); // Later commands in the same script use this cluster, regardless of $KVCTL_CLUSTER.
         if (detach) {
             return code;
         }
@@ -218,7 +226,7 @@ final class UpCommand implements Callable<Integer> {
         return UpPlan.of(home, new UpPlan.UpRequest(file, clusterName, nodes, groups, basePort, asked));
     }
 
-    /** Null: as the file says, or whichever is there. */
+    /** Returns the name of the cluster to start, or null to use the name in the topology file or the default. */
     private String wanted(Path home) {
         if (known != null && name != null) {
             throw UserException.usage("Name the cluster once: '" + known + "' or --name " + name + ".", null);
@@ -236,7 +244,11 @@ final class UpCommand implements Callable<Integer> {
         return terminal && !noRepl && shell.settings().format() == Format.AUTO;
     }
 
-    /** @return null if a signal ended it, or all runs already as it should */
+    /**
+     * Starts the cluster's nodes and waits until they are ready. Stops them again if the startup fails.
+     *
+     * @return null if a signal interrupted the startup or the cluster is already running as requested
+     */
     private Boot start(UpPlan asked, long waitMs, SignalHandler interrupts, BootProgress progress) throws IOException {
         ProcessManager fleet = new ProcessManager(asked.dir());
         if (isUp(asked, fleet)) {
@@ -244,7 +256,8 @@ final class UpCommand implements Callable<Integer> {
             return null;
         }
         Launch launch = launch();
-        fleet.endStage(); // Its programs were all killed, and it may know another command than this one.
+        // A leftover program host has no live programs and may be configured with a different command.
+        fleet.endStage();
         asked.checkFree(launch);
         Program own = asked.topology().program();
         if (own != null) {
@@ -267,7 +280,7 @@ final class UpCommand implements Callable<Integer> {
             return ready ? boot : null;
         } catch (UserException e) {
             if (own != null) {
-                throw e; // It may end with the program's own words.
+                throw e; // The message may end with the external program's own output, so nothing is appended to it.
             }
             String end = e.getMessage().endsWith(".") ? " " : "; ";
             throw new UserException(e.code(), e.getMessage() + end + ALL_STOPPED, e.hint(), e);
@@ -280,11 +293,15 @@ final class UpCommand implements Callable<Integer> {
                     shell.note("Interrupted. " + ALL_STOPPED);
                 }
             }
-            isStarting = !detach; // From here on nobody ends them by ending this.
+            isStarting = !detach; // From here on, a forced exit of this command must not kill detached nodes.
         }
     }
 
-    /** @throws UserException if it runs in another way than this command wants it */
+    /**
+     * Returns true if the cluster is already running as requested, and false if none of its nodes is running.
+     *
+     * @throws UserException if the cluster is running in a different way than requested
+     */
     private boolean isUp(UpPlan plan, ProcessManager fleet) {
         List<String> alive = fleet.alive(plan.names());
         if (alive.isEmpty()) {
@@ -315,10 +332,10 @@ final class UpCommand implements Callable<Integer> {
         try {
             fleet.kill(isStarting ? plan.names() : List.of());
             if (isStarting && plan.topology().program() != null) {
-                plan.dir().forgetLaunch(); // Its stage ends when it sees that.
+                plan.dir().forgetLaunch(); // The program host exits when it sees that the launch record is gone.
             }
         } catch (IOException e) {
-            // The process ends now in any case, and nodes that are tied to it end with it.
+            // This process exits anyway, and the nodes that are tied to it exit with it.
         }
         Runtime.getRuntime().halt(ExitCode.INTERRUPTED.code());
     }
@@ -382,7 +399,7 @@ final class UpCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** The words so that a shell reads them back as they are. */
+    /** Joins arguments into a command line, quoted so that a shell parses it back into the same arguments. */
     static String shellWords(List<String> words) {
         return words.stream().map(ProgramCommand::quoted).collect(Collectors.joining(" "));
     }

@@ -24,28 +24,35 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * What {@code cluster up} would start: found and checked without changing anything.
+ * Describes the cluster that {@code cluster up} would start. Creating a plan resolves and validates the request without
+ * changing anything on disk.
  *
- * @param known the cluster has been up before, with the same members: its data is used again
+ * @param known whether the cluster already exists, in which case its data is reused
  */
 public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
     static final String DEFAULT_NAME = "demo";
     static final int DEFAULT_NODES = 3;
     static final int DEFAULT_GROUPS = 2;
 
-    /** A cluster of programs has a name and ports of its own, so that it can run beside kvctl's. */
+    /**
+     * Default name of a cluster that runs an external program. Such a cluster has its own default name and ports, so
+     * that it can run alongside a regular kvctl cluster.
+     */
     static final String PROGRAM_NAME = "program";
 
     static final int PROGRAM_BASE_PORT = 7901;
 
-    /** A killed process keeps its port for a moment after nobody can see it any more. */
+    /**
+     * How long to wait for a port that has no visible owner, because a killed process holds its port briefly after it
+     * disappears from the process list.
+     */
     private static final long DYING_MS = 5_000;
 
     /**
-     * What the user asked for; null where nothing was said.
+     * The options that the user passed to {@code cluster up}. A component is null if its option was not given.
      *
-     * @param name of the cluster, over the one in the file
-     * @param program that the nodes are to run, without a file
+     * @param name the cluster name, which overrides the one in the topology file
+     * @param program the external program that the nodes run; only used without a topology file
      */
     record UpRequest(Path file, String name, Integer nodes, Integer groups, Integer basePort, Program program) {
         boolean nothingOfTheShape() {
@@ -53,7 +60,11 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
         }
     }
 
-    /** @throws UserException if the wish contradicts itself, the file, or the data that the cluster already has */
+    /**
+     * Creates the plan for a {@code cluster up} request.
+     *
+     * @throws UserException if the request contradicts itself, the topology file or the cluster's existing data
+     */
     static UpPlan of(Path home, UpRequest wish) {
         if (wish.file() != null && (wish.nodes() != null || wish.groups() != null || wish.basePort() != null)) {
             throw UserException.usage(
@@ -78,7 +89,8 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
             }
             Topology topology = asked != null ? asked.withCluster(name) : defaults(name, wish, recorded);
             if (known && topology.program() != null && recorded.program() != null && !hasData(dir, recorded)) {
-                return new UpPlan(dir, topology, true); // Nothing is lost if it gets other nodes.
+                // The cluster has no data, so its nodes can change without losing anything.
+                return new UpPlan(dir, topology, true);
             }
             if (known && !sameMembers(topology, recorded) && !TopologyDiff.isDone(dir, topology)) {
                 throw new TopologyMismatch(home, dir, recorded, topology).error(wish);
@@ -96,7 +108,7 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
                     return true;
                 }
             } catch (IOException e) {
-                continue; // It has none.
+                continue; // This node has no data directory.
             }
         }
         return dir.running();
@@ -107,7 +119,7 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
             return ClusterDir.current(home).map(ClusterDir::name).orElse(DEFAULT_NAME);
         } catch (UncheckedIOException e) {
             if (e.getCause() instanceof FileSystemException) {
-                throw e; // No cluster can be there, whatever its name.
+                throw e; // The home directory itself is unusable, so naming a cluster would not help.
             }
             throw new UserException(
                     ExitCode.CONFIG, e.getCause().getMessage() + ".", "name the cluster: kvctl cluster up NAME", e);
@@ -134,7 +146,11 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
         return new UserException(ExitCode.CONFIG, e.getMessage(), null, e);
     }
 
-    /** Ports, heaps and the like may change between two starts; which node holds which data may not. */
+    /**
+     * Returns whether two topologies have the same shard count, storage type, groups, controller nodes and initial
+     * nodes. Ports, heap sizes and similar settings may change between starts, but the assignment of data to nodes may
+     * not.
+     */
     static boolean sameMembers(Topology a, Topology b) {
         return a.shards() == b.shards()
                 && a.service().storage() == b.service().storage()
@@ -143,7 +159,7 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
                 && founders(a).equals(founders(b));
     }
 
-    /** Names of the nodes that the cluster began with, or is to begin with. */
+    /** Returns the names of the nodes that the cluster was, or will be, created with. */
     private static List<String> founders(Topology topology) {
         return topology.nodes().stream()
                 .filter(node -> !node.added())
@@ -152,8 +168,8 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
     }
 
     /**
-     * The nodes that the cluster has come to have, each as the file wants it. Where an added one listens the cluster has
-     * written down.
+     * Combines the members of the stored topology with the addresses and settings of the requested one. A node that was
+     * added later keeps its stored address, because the cluster itself has recorded that address.
      */
     public static Topology grown(Topology recorded, Topology asked) {
         List<Topology.Node> nodes = new ArrayList<>();
@@ -174,7 +190,10 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
         return known && StoredTopology.read(dir).equals(topology);
     }
 
-    /** Writes down what is about to be started, for every other command. */
+    /**
+     * Stores the topology, token, endpoints and launch record of the cluster that is about to start, so that other
+     * commands can find it.
+     */
     void record(Launch launch) throws IOException {
         StoredTopology.write(dir, topology);
         dir.makeToken();
@@ -186,7 +205,11 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
         return topology.present().stream().map(Topology.Node::name).toList();
     }
 
-    /** @throws UserException if a node could not listen or could not have its data for itself */
+    /**
+     * Checks that the port and the data directory of every node are available.
+     *
+     * @throws UserException if a node could not listen on its address or another process is using its data directory
+     */
     public void checkFree(Launch launch) {
         for (Topology.Node node : topology.present()) {
             checkFree(dir, topology, node, launch);
@@ -211,7 +234,10 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
         }
     }
 
-    /** A stage closes a node's port a moment after the program has ended, and says itself if it can't have it again. */
+    /**
+     * Returns whether the cluster's program host is running, in which case ports are not checked. The host closes a
+     * node's port shortly after the program exits, and reports the error itself if it cannot bind the port again.
+     */
     private static boolean isOnStage(ClusterDir dir) {
         try {
             return ProgramHostDir.of(dir).process().isPresent();
@@ -221,7 +247,7 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
     }
 
     private static void checkPort(Topology.Node node) {
-        String holder; // Null: the port is free.
+        String holder; // Describes the process that holds the port; null if the port is free.
         try {
             holder = Poll.until(
                     DYING_MS,

@@ -8,6 +8,7 @@ import kvctl.cluster.local.Home;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/** Implements {@code kvctl cluster use}, which selects the cluster that commands use when none is named. */
 @Command(
         name = "use",
         header = "Choose the cluster that commands use if you name none.",
@@ -39,7 +40,8 @@ final class UseCommand implements Callable<Integer> {
         }
         String named = shell.base().cluster();
         if (named == null) {
-            shell.disconnect(); // A script that names no cluster would keep its connection to the old one.
+            // Otherwise a script that names no cluster would keep its connection to the previous one.
+            shell.disconnect();
         }
         shell.note("Commands without -c now go to '" + name + "'."
                 + (dir.running() ? "" : " It is not running; kvctl cluster up " + name + " starts it."));

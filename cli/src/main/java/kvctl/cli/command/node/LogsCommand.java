@@ -23,6 +23,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/** Implements {@code kvctl cluster logs}, which prints or follows the log files of local nodes. */
 @Command(
         name = "logs",
         header = "Show the latest log lines of one node, or of all nodes.",
@@ -123,7 +124,10 @@ final class LogsCommand implements Callable<Integer> {
         }
     }
 
-    /** Log lines are text for people; tables and separated values of them only on request. */
+    /**
+     * Returns whether log lines are printed as plain text. This is the default; tables and other structured formats are
+     * used only on request.
+     */
     private boolean plain() {
         Format format = shell.settings().format();
         return format == Format.AUTO || format == Format.RAW;

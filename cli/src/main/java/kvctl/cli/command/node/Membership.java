@@ -24,9 +24,12 @@ import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/** A local cluster whose nodes come and go: what the controller has decided, and what this machine has written down. */
+/**
+ * Supports membership changes in a local cluster by keeping the topology stored on this machine consistent with the
+ * members that the controller has committed.
+ */
 final class Membership {
-    /** Replicas that are not in place by then may wait for a node that is down. */
+    /** How long to wait for replica placement before checking whether it is blocked by a node that is down. */
     private static final long LOOK_MS = 5_000;
 
     private final Shell shell;
@@ -45,13 +48,16 @@ final class Membership {
         this.topology = StoredTopology.read(dir);
     }
 
-    /** The nodes were named by addresses, and run elsewhere. */
+    /** Returns whether the cluster was specified by addresses that belong to no running local cluster. */
     static boolean isElsewhere(Shell shell) {
         String cluster = shell.settings().cluster();
         return cluster != null && cluster.indexOf(':') >= 0 && named(shell) == null;
     }
 
-    /** The cluster of this machine that runs a node at one of the addresses that were named; null: there is none. */
+    /**
+     * Returns the local cluster that runs a node at one of the addresses given with {@code -c}, or null if there is
+     * none.
+     */
     private static ClusterDir named(Shell shell) {
         String cluster = shell.settings().cluster();
         String[] addresses = cluster == null || cluster.indexOf(':') < 0 ? new String[0] : cluster.split(",");
@@ -62,12 +68,18 @@ final class Membership {
                 .orElse(null);
     }
 
-    /** Does it under the cluster's lock, on the topology as others have left it, unless the cluster was put back. */
+    /**
+     * Runs an action under the cluster lock, after reloading the stored topology, which other commands may have
+     * changed. Fails if the cluster has been restored from a checkpoint since this object was created.
+     */
     <T> T holding(ClusterLock.Work<T> work) throws IOException {
         return holding(0, work);
     }
 
-    /** As above, where another command may hold the lock for so long. */
+    /**
+     * Runs an action under the cluster lock with a freshly loaded topology, waiting up to {@code waitMs} for another
+     * command to release the lock.
+     */
     <T> T holding(long waitMs, ClusterLock.Work<T> work) throws IOException {
         return ClusterLock.holding(shell, dir, waitMs, () -> false, () -> {
             if (dir.restoredMs() != restoredMs) {
@@ -89,12 +101,15 @@ final class Membership {
         return topology;
     }
 
-    /** The node of that name as it is written down here; null: there is none, or it was removed. */
+    /** Returns the named node from the stored topology, or null if it does not exist or has been removed. */
     Topology.Node present(String name) {
         return topology.present(name);
     }
 
-    /** The map as the controller has it: with an older one a node that is there would pass for one that is gone. */
+    /**
+     * Returns the controller's latest committed shard map. With a stale map, an existing node could be mistaken for a
+     * removed one.
+     */
     static ShardMap decidedMap(Shell shell) {
         return shell.connection().decidedMap(Time.FOREVER_MS);
     }
@@ -103,7 +118,10 @@ final class Membership {
         return decidedMap(shell).nodes().stream().anyMatch(node -> node.name().equals(name));
     }
 
-    /** Something of a node of that name is here, though the cluster has none: its removal was cut short. */
+    /**
+     * Returns whether this machine still has a topology entry or data for a node that is not a cluster member, which
+     * happens when its removal was interrupted.
+     */
     boolean hasLeftover(String name) {
         String[] folders = dir.root().resolve("nodes").toFile().list();
         boolean isHere = present(name) != null
@@ -111,7 +129,10 @@ final class Membership {
         return isHere && !isMember(shell, name);
     }
 
-    /** Stops it, deletes its data, and keeps its id from being used again. */
+    /**
+     * Completes the local removal of a node that is no longer a member: stops its process, deletes its data and marks
+     * its id as removed so that it is never reused.
+     */
     void clearLeftover(String name) throws IOException {
         if (!hasLeftover(name)) {
             return;
@@ -124,7 +145,10 @@ final class Membership {
         dir.forgetNode(name);
     }
 
-    /** Writes down the nodes that the cluster has, and nobody could write down: ids are places in the topology. */
+    /**
+     * Appends to the stored topology any nodes that the controller has added but that are not yet recorded on this
+     * machine. Node ids are positions in the topology's node list, so no id may be skipped.
+     */
     void catchUp() throws IOException {
         List<ShardMap.Node> members = decidedMap(shell).nodes();
         int last = members.stream().mapToInt(ShardMap.Node::nodeId).max().orElse(0);
@@ -137,7 +161,11 @@ final class Membership {
         }
     }
 
-    /** @throws UserException if it could not be read again */
+    /**
+     * Validates a topology by serializing and parsing it, and returns the parsed copy.
+     *
+     * @throws UserException if the topology could not be read back
+     */
     static Topology checked(Topology next) {
         try {
             return Topology.parse("topology", next.toYaml());
@@ -152,24 +180,25 @@ final class Membership {
                 return topology.adding(id, node.name(), node.host(), node.port());
             }
         }
-        String gone = "removed-" + id; // It came and went, and nobody here knows its name.
+        // This node was added and removed again, and its name was never recorded on this machine.
+        String gone = "removed-" + id;
         return topology.adding(id, gone, Topology.DEFAULT_HOST, Topology.DEFAULT_BASE_PORT)
                 .removing(id);
     }
 
-    /** Every node of this machine reads it at its next start. */
+    /** Stores the topology and its endpoints. Each local node reads the new topology at its next start. */
     void write(Topology next) throws IOException {
         topology = next;
         StoredTopology.write(dir, next);
         dir.write(StoredTopology.endpoints(next, dir.endpoints().startedMs()));
     }
 
-    /** Starts a node, and waits until it has found its leaders. */
+    /** Starts a node and waits until it has found the leaders of its groups. */
     void start(Topology.Node node, long waitMs) throws IOException {
         new NodeStarter(shell, dir, topology).join(List.of(node), waitMs);
     }
 
-    /** Spreads the replicas, and waits until they are in place. */
+    /** Rebalances the replicas across all nodes except the excluded ones, and waits until they are in place. */
     static void spread(Shell shell, String what, List<Integer> without) {
         Response.Reconfigured done = shell.connection().reconfigure(what, new Change.Spread(without), 0);
         shell.note(done.why());
@@ -179,13 +208,16 @@ final class Membership {
         }
     }
 
-    /** Says which nodes with replicas are down: a new one can't copy anything until its node answers. */
+    /**
+     * Reports the nodes that have replicas assigned but are down, because a new replica cannot copy data until its node
+     * responds. Returns whether any were reported.
+     */
     private static boolean tellSilent(Shell shell) {
         ClusterView view;
         try {
             view = shell.connection().viewForDecision();
         } catch (KvException e) {
-            return false; // Nobody answers at the moment.
+            return false; // No node is responding at the moment.
         }
         List<String> silent = view.nodes().stream()
                 .filter(node -> !node.isUp())

@@ -1,5 +1,6 @@
 /**
- * Commands on single nodes of a cluster of this machine: they signal and restart its processes, and add, replace and remove members.
- * {@link kvctl.cli.command.node.RemovalSafetyCheck} says whether the others can do without one.
+ * Commands that act on individual nodes of a local cluster. They signal and restart node processes, and add, replace
+ * and remove members. {@link kvctl.cli.command.node.RemovalSafetyCheck} decides whether the remaining nodes can safely
+ * continue without a given node.
  */
 package kvctl.cli.command.node;
