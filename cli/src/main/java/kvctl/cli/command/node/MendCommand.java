@@ -25,6 +25,10 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
+/**
+ * Implements {@code kvctl mend}, which returns a cluster to a healthy state by removing all injected faults, resuming
+ * paused nodes and starting stopped ones.
+ */
 @Command(
         name = "mend",
         header = "Set everything right: end all faults, resume and start all nodes.",
@@ -43,7 +47,7 @@ public final class MendCommand implements Callable<Integer> {
             description = "How long to wait until the cluster is healthy (default 30s); 0 does not wait.")
     private String wait;
 
-    /** What was broken, and what was done about it. */
+    /** One row of the output: the affected node or fault id, the action taken and, for a fault, its description. */
     private record Mended(String what, String done, String fault) {}
 
     public MendCommand(Shell shell) {
@@ -79,7 +83,10 @@ public final class MendCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** Who is paused can't end its faults, and who is started needs its links. */
+    /**
+     * Resumes paused nodes, removes all faults and then starts the nodes that are down. The order matters: a paused
+     * node cannot remove its faults, and a starting node needs working links to the others.
+     */
     private void mend(ClusterDir dir, List<Mended> mended, long waitMs) throws IOException {
         Topology topology = ProcessCommand.topology(dir);
         ProcessManager fleet = new ProcessManager(dir);
@@ -116,7 +123,7 @@ public final class MendCommand implements Callable<Integer> {
         texts.forEach((id, text) -> mended.add(new Mended(id, "healed", text)));
     }
 
-    /** The first thing that a healthy cluster has and this one lacks; null if there is none. */
+    /** Returns a description of the first reason why the cluster is unhealthy, or null if it is healthy. */
     private String missing() {
         try {
             return shell.connection().view(null).unhealthy();

@@ -23,6 +23,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code kvctl node add}, which adds a node to a running cluster and moves a share of the replicas to it.
+ * The command can be repeated after a failure.
+ */
 @Command(
         name = "add",
         header = "Add a node to the running cluster; it takes over its share of the replicas.",
@@ -82,18 +86,19 @@ public final class NodeAddCommand implements Callable<Integer> {
         if (!isNew) {
             shell.note("Node '" + name + "' already exists.");
         }
-        if (!empty) { // Also then: the first try may have failed at this.
+        if (!empty) {
+            // Rebalance even if the node already existed, because an earlier attempt may have failed at this step.
             Membership.spread(shell, "rebalance", List.of());
         }
         show(cluster);
         return 0;
     }
 
-    /** Returns whether there was something to do. */
+    /** Registers and starts a local node. Returns false if the node is already running. */
     private boolean add(Membership cluster, long waitMs) throws IOException {
-        cluster.clearLeftover(name); // A removal may have been cut short.
+        cluster.clearLeftover(name); // An earlier removal of a node with this name may have been interrupted.
         if (!wasStarted(cluster)) {
-            cluster.catchUp(); // Or an earlier try.
+            cluster.catchUp(); // An earlier attempt to add the node may have been interrupted before it was recorded.
         }
         Topology.Node node = cluster.present(name);
         if (wasStarted(cluster)) {
@@ -115,7 +120,10 @@ public final class NodeAddCommand implements Callable<Integer> {
         return true;
     }
 
-    /** It is one of this machine's nodes, and not only planned. */
+    /**
+     * Returns whether the node is an initial member or has been started on this machine, as opposed to only being
+     * registered with the controller.
+     */
     private boolean wasStarted(Membership cluster) {
         Topology.Node node = cluster.present(name);
         return node != null && (!node.added() || cluster.dir().run(name).isPresent());
@@ -125,7 +133,10 @@ public final class NodeAddCommand implements Callable<Integer> {
         return new UserException(ExitCode.CONFLICT, "Node '" + name + "' already exists.", "choose another name");
     }
 
-    /** Tells the cluster of it once nothing here is in its way: what the cluster knows has to be removed again. */
+    /**
+     * Registers a new local node with the controller and records it. Local checks such as port availability come first,
+     * because a registered node would have to be removed again if it could not start.
+     */
     private Topology.Node make(Membership cluster) throws IOException {
         Topology before = cluster.topology();
         int free = port != null
@@ -147,7 +158,7 @@ public final class NodeAddCommand implements Callable<Integer> {
         shell.connection().reconfigure("node add " + name, new Change.AddNode(name, at, there), 0);
     }
 
-    /** The cluster knows the node then, and somebody starts it elsewhere. */
+    /** Registers a node on another machine with the controller and prints instructions for starting it there. */
     private int announce() {
         boolean isElsewhere = !isLoopback(host);
         if (shell.connection().target().dir() != null
@@ -165,7 +176,7 @@ public final class NodeAddCommand implements Callable<Integer> {
         } catch (KvException e) {
             if (e.code() != KvException.Code.BAD_REQUEST || !Membership.isMember(shell, name)) {
                 throw e;
-            } // Else an earlier try came that far.
+            } // Otherwise an earlier attempt has already registered the node.
         }
         ShardMap map = Membership.decidedMap(shell);
         ShardMap.Node made = NodeSelector.named(map, name);
@@ -194,7 +205,7 @@ public final class NodeAddCommand implements Callable<Integer> {
         try {
             return InetAddress.getByName(host).isLoopbackAddress();
         } catch (UnknownHostException e) {
-            return false; // The other machines may know it.
+            return false; // The name does not resolve here, but it may resolve on the other machines.
         }
     }
 

@@ -18,6 +18,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code kvctl node remove}, which moves a node's replicas to other nodes, removes the node from the cluster
+ * and, if it is local, stops it and deletes its data.
+ */
 @Command(
         name = "remove",
         header = "Remove a node from the running cluster for good.",
@@ -78,7 +82,9 @@ final class NodeRemoveCommand implements Callable<Integer> {
                         .anyMatch(node -> node.removed() && node.firstName().equals(name));
     }
 
-    /** The cluster does without it then, and its process may run on. */
+    /**
+     * Moves all replicas off the node and removes it from the cluster's membership. The node's process is not stopped.
+     */
     private ShardMap.Node remove() {
         ShardMap.Node node = NodeSelector.named(shell.connection().freshMap(), name);
         int left = shell.connection().freshMap().nodes().size() - 1;

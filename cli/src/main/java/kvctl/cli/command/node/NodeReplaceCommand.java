@@ -20,6 +20,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code kvctl node replace}, which deletes a node's data, restarts the node and waits until it has caught
+ * up from the other replicas.
+ */
 @Command(
         name = "replace",
         header = "Let a node start again with an empty disk, because its disk was lost or can't be trusted.",
@@ -28,7 +32,10 @@ import picocli.CommandLine.Parameters;
                         + "when it has done so. This needs a majority of the other nodes in each of its groups.",
         footer = {"  Replace the disk of n2:", "    kvctl node replace n2"})
 final class NodeReplaceCommand implements Callable<Integer> {
-    /** A large copy takes its time, and Ctrl-C ends the wait. */
+    /**
+     * An effectively unlimited timeout, because copying a large data set can take a long time. The user can stop
+     * waiting with Ctrl-C.
+     */
     private static final long FOREVER_MS = TimeUnit.DAYS.toMillis(365);
 
     private final Shell shell;
@@ -61,7 +68,8 @@ final class NodeReplaceCommand implements Callable<Integer> {
                     ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");
         }
         cluster.holding(() -> {
-            // Under the lock: of two that are replaced at the same time, each would count on the other.
+            // Check under the lock: if two nodes were replaced concurrently, each check would rely on the other node's
+            // data.
             RemovalSafetyCheck.check(shell, cluster.dir(), node);
             new ProcessManager(cluster.dir()).stop(List.of(name), DownCommand.STOP_MS);
             cluster.dir().forgetNode(name);

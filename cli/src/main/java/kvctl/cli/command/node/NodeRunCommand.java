@@ -9,6 +9,10 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
+/**
+ * Implements {@code kvctl node run}, which runs one node in the current process, configured by options or environment
+ * variables.
+ */
 @Command(
         name = "run",
         header = "Run one node of a topology in this process, until SIGTERM.",
@@ -77,10 +81,11 @@ public final class NodeRunCommand implements Callable<Integer> {
     }
 
     /**
-     * The short way for the words that {@code cluster up} starts a node with: the parser would take a tenth of the start.
+     * Parses the simple command line that {@code cluster up} uses to start a node. This fast path bypasses picocli,
+     * which would take a tenth of the node's startup time.
      *
-     * @param words all of the command line
-     * @return null if the parser has to look at them
+     * @param words the complete command line
+     * @return the command, or null if the arguments need the full parser
      */
     public static Callable<Integer> plain(Shell shell, String[] words) {
         NodeRunCommand run = new NodeRunCommand(shell);
@@ -120,7 +125,10 @@ public final class NodeRunCommand implements Callable<Integer> {
                 insecure));
     }
 
-    /** What was said; else what the environment has; else null. */
+    /**
+     * Returns the option's value if it was given, or else the value of the environment variable, or null if that is
+     * unset or empty.
+     */
     private String or(String said, String variable) {
         String found = shell.console().env().getOrDefault(variable, "");
         return said != null ? said : found.isEmpty() ? null : found;

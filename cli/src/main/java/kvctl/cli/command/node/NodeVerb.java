@@ -4,19 +4,25 @@ import java.util.ArrayList;
 import java.util.List;
 import kvctl.cluster.local.NodeRun;
 
-/** What can be done to a node's process. */
+/**
+ * An action that a command can perform on a node's process, such as kill, start or pause. Each constant's name in lower
+ * case is the name of its command.
+ */
 enum NodeVerb {
-    /** SIGKILL. */
+    /**
+     * Sends SIGKILL. This simulates a process crash, not a power failure: writes that have not been synced survive in
+     * the operating system's page cache.
+     */
     KILL("Kill nodes at once (SIGKILL), as a power cut would.", "killed"),
-    /** SIGTERM, then SIGKILL. */
+    /** Sends SIGTERM, followed by SIGKILL if the process does not exit in time. */
     STOP("Stop nodes cleanly; after 10 seconds they are killed.", "stopped"),
-    /** A new process on the same data and port. */
+    /** Starts a new process with the node's existing data directory and port. */
     START("Start nodes that are not running, with their data.", "started"),
-    /** Stop if it runs, then start. */
+    /** Stops the process if it is running, and then starts a new one. */
     RESTART("Restart nodes cleanly, one after the other.", "restarted"),
-    /** SIGSTOP. */
+    /** Suspends the process with SIGSTOP. */
     PAUSE("Pause nodes (SIGSTOP): they stay connected but do not respond.", "paused"),
-    /** SIGCONT. */
+    /** Resumes a suspended process with SIGCONT. */
     RESUME("Resume paused nodes (SIGCONT).", "resumed");
 
     private final String header;
@@ -35,12 +41,12 @@ enum NodeVerb {
         return header;
     }
 
-    /** The word that says it has been done. */
+    /** Returns the past tense of the action, such as "killed", for the command's output. */
     String done() {
         return done;
     }
 
-    /** It changes something about a node in that state. */
+    /** Returns whether this action would change a node that is in the given state. */
     boolean suits(NodeRun.State state) {
         return switch (this) {
             case KILL, STOP -> state.alive();
@@ -51,7 +57,7 @@ enum NodeVerb {
         };
     }
 
-    /** A node in that state is as it would be afterwards. */
+    /** Returns whether a node in the given state is already in the state that this action produces. */
     boolean isDone(NodeRun.State state) {
         return switch (this) {
             case KILL, STOP -> !state.alive();
@@ -61,12 +67,15 @@ enum NodeVerb {
         };
     }
 
-    /** It takes a node that works away, for good or for a moment. */
+    /**
+     * Returns whether this action takes a working node out of service, either temporarily or until the action is
+     * undone.
+     */
     boolean interrupts() {
         return this == KILL || this == STOP || this == PAUSE || this == RESTART;
     }
 
-    /** How to undo it, or null. */
+    /** Returns the action that undoes this one, or null if there is none. */
     NodeVerb undo() {
         return switch (this) {
             case KILL, STOP -> START;

@@ -40,7 +40,10 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** kill, stop, start, restart, pause and resume: one {@link NodeVerb}, done to some nodes of this machine. */
+/**
+ * Implements the {@code kill}, {@code stop}, {@code start}, {@code restart}, {@code pause} and {@code resume} commands,
+ * each of which applies one {@link NodeVerb} to selected nodes of a local cluster.
+ */
 @Command
 public final class ProcessCommand implements Callable<Integer> {
     private static final int ASK_MS = 500;
@@ -49,7 +52,7 @@ public final class ProcessCommand implements Callable<Integer> {
     private final Shell shell;
     private final NodeVerb verb;
 
-    /** Of a restart only. */
+    /** Used only by the {@code restart} command. */
     private RestartOptions manner = new RestartOptions();
 
     @Parameters(
@@ -87,7 +90,7 @@ public final class ProcessCommand implements Callable<Integer> {
         return doTo(dir, waitMs);
     }
 
-    /** Does it to all nodes of a cluster. */
+    /** Applies this command's action to all nodes of a cluster. */
     int doToAll(ClusterDir dir, RestartOptions how, long waitMs) throws IOException {
         words = List.of("all");
         manner = how;
@@ -135,14 +138,14 @@ public final class ProcessCommand implements Callable<Integer> {
         });
     }
 
-    /** Some nodes, and what all said when they were chosen. */
+    /** The selected nodes, together with the status poll of the cluster that the selection was based on. */
     record Chosen(Survey survey, List<Topology.Node> nodes) {}
 
     /**
-     * The nodes that the words mean. Waits for a leader, and for a follower that answers, as long as a request would: the
-     * last one may just have been killed.
+     * Resolves node selectors such as {@code n1} or {@code leader:g1} to nodes. Waits up to the request timeout for a
+     * leader or a responsive follower, because the previous one may just have been killed.
      *
-     * @throws UserException if they mean none
+     * @throws UserException if the selectors match no node
      */
     static Chosen choose(Shell shell, ClusterDir dir, List<String> words) {
         Topology topology = topology(dir);
@@ -173,8 +176,8 @@ public final class ProcessCommand implements Callable<Integer> {
     }
 
     /**
-     * What all nodes that run say, to decide something by: who is busy has as long as a request, and is not taken for one that
-     * is gone.
+     * Polls the status of all running nodes as the basis for a decision. Each node gets the full request timeout, so
+     * that a busy node is not mistaken for a dead one.
      */
     public static Survey surveyForDecision(Shell shell, ClusterDir dir) {
         return Survey.of(dir, running(dir), shell.settings().requestMs());
@@ -187,9 +190,10 @@ public final class ProcessCommand implements Callable<Integer> {
     }
 
     /**
-     * The nodes that are not yet as the verb would have them.
+     * Returns the selected nodes that the action would change, skipping those that are already in the target state.
      *
-     * @throws UserException naming the first that can't be, unless the user said {@code all}
+     * @throws UserException for the first node that cannot be brought into the target state, unless the user selected
+     *     {@code all}
      */
     private List<Topology.Node> possible(ClusterDir dir, List<Topology.Node> chosen) {
         List<Topology.Node> possible = chosen.stream()
@@ -212,7 +216,10 @@ public final class ProcessCommand implements Callable<Integer> {
                 hint(state, node));
     }
 
-    /** {@code all nodes are running}, or {@code n1, n3 running, n2 paused}, or {@code n1 is running}. */
+    /**
+     * Describes the states of nodes, for example {@code all nodes are running}, {@code n1, n3 running, n2 paused} or
+     * {@code n1 is running}.
+     */
     private static String states(ClusterDir dir, List<Topology.Node> nodes) {
         Map<State, List<String>> byState = new TreeMap<>(Comparator.comparing(State::text));
         for (Topology.Node node : nodes) {
@@ -230,7 +237,10 @@ public final class ProcessCommand implements Callable<Integer> {
                         .collect(Collectors.joining(", "));
     }
 
-    /** {@code is paused}, {@code have died}, {@code was never started}. */
+    /**
+     * Returns the verb phrase for a node state, for example {@code is paused}, {@code have died} or
+     * {@code was never started}.
+     */
     private static String predicate(State state, boolean isOfOne) {
         String auxiliary = switch (state) {
             case DIED -> isOfOne ? "has" : "have";
@@ -270,7 +280,8 @@ public final class ProcessCommand implements Callable<Integer> {
                 }
             }
             case RESTART -> {
-                if (manner.atOnce() || topology.program() != null) { // No program can be asked to hand over.
+                if (manner.atOnce() || topology.program() != null) {
+                    // An external program cannot be asked to transfer leadership, so it gets no rolling restart.
                     refuseToForget(topology, chosen);
                     starts.restart(chosen, () -> {}, waitMs);
                     return;
@@ -283,7 +294,11 @@ public final class ProcessCommand implements Callable<Integer> {
         }
     }
 
-    /** @param before what the nodes said before some of them came back */
+    /**
+     * Makes the slow-motion fault of started or resumed nodes match that of the nodes that kept running.
+     *
+     * @param before the status poll taken before the nodes were started or resumed
+     */
     private void alignSlowMotion(Survey before, List<Topology.Node> back) {
         boolean isSlow = before.answers().values().stream()
                 .anyMatch(node -> node.faults().contains(SlowMotion.ID));

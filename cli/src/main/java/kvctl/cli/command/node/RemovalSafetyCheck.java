@@ -16,27 +16,34 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * Whether the other nodes can do without one, by two looks at all of them; a single look serves as both.
+ * Decides whether a cluster can safely continue without a given node, based on two consecutive status polls of all
+ * nodes. A single poll may be passed as both.
  *
- * <p>Who votes in a group is what each replica reads in its own log. While that changes, a majority of the voters before
- * is needed, too, and the change may still come to nothing (HAZARDS M3, M8). So a replica counts only once everything
- * is committed that its log held at the first look.
+ * <p>Each replica derives its group's voters from its own log. While a membership change is in progress, a majority of
+ * the previous voters is also required, and the change may still be rolled back (HAZARDS M3, M8). A replica therefore
+ * counts toward a majority only once every entry that its log held at the first poll is committed.
  */
 record RemovalSafetyCheck(ClusterView before, ClusterView now) {
     private static final long PAUSE_MS = 20;
 
-    /** The looks move apart up to this: what is written all the time is committed later, on slow disks by seconds. */
+    /**
+     * Upper limit on the growing interval between two polls. Under continuous writes, the entries seen in the first
+     * poll need time to commit, which can be seconds on slow disks.
+     */
     private static final long PAUSE_MAX_MS = 3_000;
 
-    /** Asks all nodes, and gives each at most so long. */
+    /** Polls the status of all nodes, waiting at most the given time for each. */
     interface Look {
         ClusterView at(long nodeMs);
     }
 
-    /** A node that does not count, and why. */
+    /** A node that does not count toward its group's majority, with the reason. */
     record Gap(int nodeId, String why) {}
 
-    /** Looks until that holds or the time is over. Who is busy gets more time by and by, up to that of a request. */
+    /**
+     * Polls the cluster until the condition holds or the time limit expires, and returns the last check. The timeout
+     * for each node grows with every poll, up to the request timeout, so that busy nodes can respond.
+     */
     static RemovalSafetyCheck await(Shell shell, Look look, long limitMs, Predicate<RemovalSafetyCheck> isEnough) {
         long endNs = shell.time().nowNs() + limitMs * 1_000_000;
         long nodeMs = ClusterView.NODE_MS;
@@ -52,7 +59,10 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
         return safe;
     }
 
-    /** Gives the others as long as an election may take, unless too few of them run. */
+    /**
+     * Waits until the cluster can continue without the node, allowing at least enough time for an election. Returns
+     * early if too few of the other nodes are running for that to happen.
+     */
     static RemovalSafetyCheck awaitWithout(Shell shell, ClusterDir dir, Look look, int nodeId) {
         return await(
                 shell, look, Math.max(ClusterView.ELECTION_MS, shell.settings().requestMs()), safe -> {
@@ -61,7 +71,12 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
                 });
     }
 
-    /** @throws UserException if a group has what this node has nowhere else, or could not go on */
+    /**
+     * Verifies that a node's data can be discarded safely.
+     *
+     * @throws UserException if one of the node's groups has data that only this node holds, or could not make progress
+     *     without it
+     */
     static void check(Shell shell, ClusterDir dir, ShardMap.Node node) {
         RemovalSafetyCheck safe = awaitWithout(shell, dir, look(shell), node.nodeId());
         ShardMap.Group group = safe.needing(node.nodeId());
@@ -89,12 +104,15 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
                         : "kvctl start all, or kvctl replica add " + group.name() + " NODE");
     }
 
-    /** By the connection of the commands. */
+    /** Returns a poller that uses the shell's connection to the cluster. */
     static Look look(Shell shell) {
         return nodeMs -> shell.connection().ask(client -> ClusterView.ask(client, null, nodeMs));
     }
 
-    /** A group that could not go on without the node, or has nobody to copy from; null if there is none. */
+    /**
+     * Returns a group that would have no majority, or no replica to copy data from, without the given node. Returns
+     * null if there is no such group.
+     */
     ShardMap.Group needing(int nodeId) {
         return now.groups().stream()
                 .filter(group ->
@@ -104,7 +122,10 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
                 .orElse(null);
     }
 
-    /** Enough of the group's other nodes run: they may only be busy, copy, or be about to elect a leader. */
+    /**
+     * Returns whether a majority of the group is running without the given node. If so, the others may just be busy,
+     * catching up or about to elect a leader, and waiting can help.
+     */
     private boolean mayDoWithout(ClusterDir dir, ShardMap.Group group, int nodeId) {
         long running = group.nodeIds().stream()
                 .filter(id -> id != nodeId && dir.state(now.map().nodeName(id)) == State.RUNNING)
@@ -112,7 +133,7 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
         return running >= group.majority();
     }
 
-    /** A majority of the group's voters counts, and the node is none of them. */
+    /** Returns whether a majority of the group's voters is caught up without counting the given node. */
     private boolean canSpare(ShardMap.Group group, int nodeId) {
         Set<Integer> voters = voters(group);
         long whole = voters.stream()
@@ -121,7 +142,10 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
         return whole > voters.size() / 2;
     }
 
-    /** Those of the group as its leader has it now, not as it is to be. Who does not answer may be one. */
+    /**
+     * Returns the group's voters according to its current leader, rather than the planned membership. An unresponsive
+     * member is assumed to be a voter.
+     */
     private Set<Integer> voters(ShardMap.Group group) {
         ClusterView.Node leader = now.leader(group.groupId());
         if (leader == null) {
@@ -138,16 +162,19 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
     }
 
     /**
-     * Another node that does not count in a group of this one, which is to stop for a moment; null if there is none.
+     * Finds another node that blocks a restart of the given node because it is not caught up in one of their shared
+     * groups. Returns null if there is none.
      *
-     * @param down nodes that do not run, and will not soon: nobody waits for them
-     * @param forgets a node that stops loses what it has, so that a majority has to have it without those that are down
+     * @param down the nodes that are not running and are not expected back soon; they are not waited for
+     * @param forgets whether a node loses its data when it stops, so that a majority must hold the data without this
+     *     node and those that are down
      */
     Gap gap(int nodeId, Set<Integer> down, boolean forgets) {
         for (ShardMap.Group group : now.groups()) {
             List<Integer> missed =
                     group.nodeIds().stream().filter(down::contains).toList();
-            boolean isLost = missed.size() * 2 >= group.nodeIds().size(); // Also with this node: it changes nothing.
+            // The group has no majority even with this node, so stopping the node changes nothing.
+            boolean isLost = missed.size() * 2 >= group.nodeIds().size();
             if (isLost || !group.nodeIds().contains(nodeId)) {
                 continue;
             }
@@ -165,14 +192,17 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
         return null;
     }
 
-    /** Every group that is to have a replica on the node counts on it. */
+    /** Returns whether the node is a caught-up voter in every group that is assigned a replica on it. */
     boolean isWhole(int nodeId) {
         return now.groups().stream()
                 .filter(group -> group.nodeIds().contains(nodeId))
                 .allMatch(group -> lacks(group, nodeId) == null);
     }
 
-    /** Why the node does not count in the group; null if it votes there and has everything. */
+    /**
+     * Returns the reason why the node does not count toward the group's majority, or null if it is a voter and has
+     * caught up.
+     */
     private String lacks(ShardMap.Group group, int nodeId) {
         ClusterView.Node leader = now.leader(group.groupId());
         if (leader == null) {
@@ -192,7 +222,10 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
         return hasAll(leader, replica, nodeId) ? null : "it is still copying " + group.name();
     }
 
-    /** It voted at the first look, too, has all that was committed by then, and all that it had is committed. */
+    /**
+     * Returns whether a replica has caught up: it was already a voter at the first poll, it has all entries that were
+     * committed at that time, and all entries that it had then are now committed.
+     */
     private boolean hasAll(ClusterView.Node leader, NodeStatus.Replica replica, int nodeId) {
         int groupId = replica.groupId();
         ClusterView.Node first = before.leader(groupId);
@@ -206,7 +239,10 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
                 && leader.replica(groupId).commitIndex() >= Math.min(then.lastLogIndex(), replica.lastLogIndex());
     }
 
-    /** Up to where the node's log is known to be equal to the leader's. */
+    /**
+     * Returns the index up to which the node's log is known to match the leader's, or -1 if the leader is not in
+     * contact with the node.
+     */
     private static long copied(ClusterView.Node leader, int groupId, int nodeId) {
         if (leader.place().nodeId() == nodeId) {
             return Long.MAX_VALUE;

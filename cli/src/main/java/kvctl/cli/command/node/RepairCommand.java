@@ -21,6 +21,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code kvctl cluster repair}, which moves a node's corrupt data aside and restarts the node so that it
+ * copies the data again from the other replicas.
+ */
 @Command(
         name = "repair",
         header = "Let a node on this machine copy all its data again from the others.",

@@ -12,6 +12,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/** Implements {@code kvctl cluster restart}, which is equivalent to {@code kvctl restart all} on the given cluster. */
 @Command(
         name = "restart",
         header = "Restart all nodes of a cluster, one after the other.",

@@ -3,7 +3,7 @@ package kvctl.cli.command.node;
 import kvctl.text.UserException;
 import picocli.CommandLine.Option;
 
-/** How several nodes are restarted. */
+/** The options that choose between a rolling restart and restarting all selected nodes at once. */
 final class RestartOptions {
     @Option(
             names = "--rolling",
