@@ -14,6 +14,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/** Implements {@code kvctl checkpoint delete}, which deletes a saved checkpoint without affecting the cluster. */
 @Command(
         name = "delete",
         header = "Delete a checkpoint; the cluster itself does not change.",

@@ -16,6 +16,10 @@ import kvctl.protocol.Request;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 
+/**
+ * Implements {@code kvctl checkpoint list}, which lists a cluster's checkpoints with their node states, leaders and
+ * faults.
+ */
 @Command(
         name = "list",
         header = "List a cluster's checkpoints, each with its leaders and active faults.",

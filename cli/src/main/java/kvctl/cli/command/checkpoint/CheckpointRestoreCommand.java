@@ -30,6 +30,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code kvctl checkpoint restore}, which replaces a local cluster's data with that of a checkpoint and
+ * restarts its nodes in their saved states.
+ */
 @Command(
         name = "restore",
         header = "Return the cluster to a checkpoint.",
@@ -125,13 +129,18 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
         }
     }
 
-    /** Whatever runs on the old data would take part with what it remembers. */
+    /**
+     * Kills all of the cluster's node processes, including unrecorded ones, and puts the checkpoint's files in place. A
+     * surviving process would rejoin the cluster with state from after the checkpoint.
+     */
     private void swap(ClusterDir dir, Swap swap, List<String> nodes) throws IOException {
         boolean isDone = false;
         try {
             ProcessManager fleet = new ProcessManager(dir);
             fleet.kill(nodes);
-            fleet.endStage(); // What programs have said since would be held against them.
+            // The program host remembers what the programs reported after the checkpoint, and would flag their restored
+            // state as a violation.
+            fleet.endStage();
             List<OrphanProcess> running = OrphanProcess.all();
             for (String node : nodes) {
                 for (ProcessRef process : fleet.unrecorded(node, running)) {
@@ -147,11 +156,11 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
         }
     }
 
-    /** The members of then where those of now listen. */
+    /** Returns a topology that combines the checkpoint's members with the cluster's current addresses and settings. */
     private static Topology topology(ClusterDir dir, Checkpoint checkpoint) {
         try {
             Topology topology = UpPlan.grown(checkpoint.topology(), ProcessCommand.topology(dir));
-            // Two nodes may have had the same port, one after the other.
+            // Validate the result, because two nodes may have used the same port at different times.
             return Topology.parse("topology.yaml", topology.toYaml());
         } catch (TopologyException e) {
             throw UpPlan.invalid(e);

@@ -28,14 +28,18 @@ import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
 
 /**
- * Brings the processes of a cluster to where a checkpoint had them, once its files are in place.
+ * Restores the process states, faults and leaders recorded in a checkpoint, after its files have been put in place.
  *
- * <p>A node that was cut off must not hear of the others before it is cut off again, or it would copy what it had missed, and lose
- * what it alone had. So nodes between which nothing passed are started one after the other, and each is told of its faults before
- * the next one starts. One that was paused is started last, behind a cut of its own that ends when it is paused.
+ * <p>A node that was partitioned must not communicate with the others before the partition is back in force, or it
+ * would catch up on the entries it had missed and lose those that only it had. Nodes that were partitioned from each
+ * other are therefore started in separate waves, and each wave receives its faults before the next one starts. A node
+ * that was paused is started last, behind a temporary partition that is removed once the node is paused again.
  */
 final class CheckpointRestorer {
-    /** The cut around a node that is about to be paused; it ends by itself if nobody is left to heal it. */
+    /**
+     * Fault id of the temporary partition around a node that is about to be paused. The fault expires by itself in case
+     * this command dies before removing it.
+     */
     private static final String AROUND = "restore";
 
     private static final long AROUND_MS = 60_000;
@@ -61,7 +65,11 @@ final class CheckpointRestorer {
         this.progress = new BootProgress(shell);
     }
 
-    /** @param revision of the newest shard map that a client may have seen */
+    /**
+     * Starts the nodes and restores their faults, leaders and paused states.
+     *
+     * @param revision the revision of the newest shard map that a client may have seen
+     */
     void run(long revision) throws IOException {
         for (Topology.Node node : starts.topology().present()) {
             State state = manifest.states().getOrDefault(node.name(), State.NEW);
@@ -76,7 +84,8 @@ final class CheckpointRestorer {
             tell(wave, walls);
         }
         if (!started.isEmpty()) {
-            if (starts.topology().program() == null) { // A program chooses its leader itself.
+            if (starts.topology().program() == null) {
+                // An external program elects its leader itself, and leadership cannot be transferred.
                 handBack(walls);
                 outdate(revision, walls);
             }
@@ -105,14 +114,17 @@ final class CheckpointRestorer {
     private void start(List<Topology.Node> nodes) throws IOException {
         Boot boot = starts.begin(nodes, progress);
         if (!boot.awaitAnswers(progress.elapsedMs() + waitMs, shell::isCancelled)) {
-            shell.pause(0); // Says that it was cancelled.
+            shell.pause(0); // Throws the exception that reports the cancellation.
         }
         started.addAll(nodes);
     }
 
-    // --- faults ---
+    // --- Faults ---
 
-    /** What lets nothing pass, for as long as the nodes start. */
+    /**
+     * Returns a copy of a fault with only the rules that block a link completely, and without a time limit. The copy is
+     * in force while the nodes start.
+     */
     private static Request.InjectFault wall(Request.InjectFault fault) {
         List<Fault> rules = fault.rules().stream()
                 .filter(rule -> rule instanceof Fault.Cut || rule instanceof Fault.Clog)
@@ -126,7 +138,10 @@ final class CheckpointRestorer {
                 .anyMatch(rule -> rule.concerns(a) && rule.concerns(b));
     }
 
-    /** Puts each into the first wave where it is apart from nobody. */
+    /**
+     * Splits nodes into waves that can start together, by putting each node into the first wave that contains no node
+     * it is partitioned from.
+     */
     static <T> List<List<T>> waves(Collection<T> nodes, BiPredicate<T, T> areApart) {
         List<List<T>> waves = new ArrayList<>();
         for (T node : nodes) {
@@ -143,7 +158,7 @@ final class CheckpointRestorer {
         return waves;
     }
 
-    /** Tells each node of its part in the faults. */
+    /** Sends each node the rules of the given faults that apply to it. */
     private void tell(List<Topology.Node> nodes, List<Request.InjectFault> faults) {
         for (Request.InjectFault fault : faults) {
             List<Question> questions = new ArrayList<>();
@@ -193,9 +208,12 @@ final class CheckpointRestorer {
                 .toList());
     }
 
-    // --- leaders ---
+    // --- Leaders ---
 
-    /** In turn, again and again: where one can't lead, the others shall not wait for it. */
+    /**
+     * Transfers the leadership of each group back to its saved leader. The groups are retried round-robin, so that a
+     * node that cannot become leader does not delay the other groups.
+     */
     private void handBack(List<Request.InjectFault> walls) {
         ShardMap map = shell.connection().freshMap();
         Map<ShardMap.Group, Topology.Node> left = new LinkedHashMap<>();
@@ -217,7 +235,10 @@ final class CheckpointRestorer {
                         + group.name() + " " + node.name()));
     }
 
-    /** Who was cut off while it led had followers until they missed it. */
+    /**
+     * Returns whether a node can reach a majority of the group among the started nodes. A saved leader may be unable
+     * to, because a partitioned leader keeps its followers until their election timeouts expire.
+     */
     private boolean reachesMajority(int leaderId, ShardMap.Group group, List<Request.InjectFault> walls) {
         long reached = started.stream()
                 .map(Topology.Node::id)
@@ -228,14 +249,15 @@ final class CheckpointRestorer {
     }
 
     /**
-     * Clients that were there all the time keep the newest map that they know. Its number is the place of an entry in the controller's
-     * log, so that has to get longer than it was.
+     * Advances the shard map's revision past the given one, because clients that stayed connected during the restore
+     * ignore any map older than the newest they know. A revision is an index in the controller's log, so entries are
+     * appended until the log is longer than it was.
      */
     private void outdate(long revision, List<Request.InjectFault> walls) {
         ShardMap map = shell.connection().freshMap();
         ShardMap.Group controller = map.group(Topology.CONTROLLER);
         if (started.stream().noneMatch(node -> reachesMajority(node.id(), controller, walls))) {
-            return; // Nobody can tell clients anything.
+            return; // The controller has no majority, so no new shard map can be published.
         }
         shell.connection().awaitLeader(map, ShardMap.CONTROLLER, any -> true, waitMs);
         if (map.revision() > revision) {
@@ -247,7 +269,9 @@ final class CheckpointRestorer {
                 .ask(client -> CompletableFuture.allOf(IntStream.range(0, missing)
                         .mapToObj(i -> client.steerMovesAsync(null, rate))
                         .toArray(CompletableFuture<?>[]::new)));
-        long another = rate == 0 ? NO_LIMIT_BYTES_PER_S : rate + 1; // It may stay, if this ends here.
+        // The temporary limit is practically the same as the real one, so it is harmless if the command is interrupted
+        // before resetting it.
+        long another = rate == 0 ? NO_LIMIT_BYTES_PER_S : rate + 1;
         shell.connection().ask(client -> client.steerMovesAsync(null, another));
         shell.connection().ask(client -> client.steerMovesAsync(null, rate));
     }

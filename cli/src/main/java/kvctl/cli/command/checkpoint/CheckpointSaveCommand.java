@@ -46,6 +46,10 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code kvctl checkpoint save}, which briefly suspends the nodes of a local cluster and saves their files,
+ * process states, leaders and faults.
+ */
 @Command(
         name = "save",
         header = "Save the cluster's current state under a name.",
@@ -145,10 +149,10 @@ final class CheckpointSaveCommand implements Callable<Integer> {
     }
 
     /**
-     * A node on another machine would not go back with those here: its log would go on from entries that the others then have
-     * otherwise.
+     * Rejects a cluster that has, or may have, nodes on other machines. Such a node would not be rolled back with the
+     * local ones, so its log would diverge from theirs.
      *
-     * @param map newest; null if no node answers
+     * @param map the newest shard map, or null if no node responds
      */
     static void refuseOthers(ClusterDir dir, ShardMap map) {
         if (map == null) {
@@ -175,7 +179,10 @@ final class CheckpointSaveCommand implements Callable<Integer> {
         }
     }
 
-    /** A node that a command started and could not write down would go on writing what is copied. */
+    /**
+     * Rejects the save if a node process is running that kvctl did not record. That process would not be suspended and
+     * would keep writing to the files while they are copied.
+     */
     private static void refuseUnknown(ClusterDir dir, List<String> nodes) {
         ProcessManager fleet = new ProcessManager(dir);
         List<OrphanProcess> running = OrphanProcess.all();
@@ -206,7 +213,10 @@ final class CheckpointSaveCommand implements Callable<Integer> {
                 .toList();
     }
 
-    /** Who leads by his own word alone would not be followed after a restart. */
+    /**
+     * Returns the leader of each group, by group name, if a majority follows it. A node that only believes itself to be
+     * the leader would not be followed after a restart.
+     */
     static Map<String, String> leaders(Survey survey, Topology topology) {
         Map<String, String> leaders = new LinkedHashMap<>();
         ShardMap map = survey.mapOr(topology);
@@ -228,13 +238,17 @@ final class CheckpointSaveCommand implements Callable<Integer> {
         return replica != null && replica.leaderId() == leader.nodeId();
     }
 
-    /** Each as one, whatever part of it a node has. */
+    /**
+     * Returns the active faults, oldest first. Each node holds only its own rules of a fault, so the rules are merged
+     * by fault id.
+     */
     private List<Request.InjectFault> faults(List<Endpoints.Node> running) {
         Map<String, FaultStatus> found = new LinkedHashMap<>();
         Map<String, Set<Fault>> rules = new LinkedHashMap<>();
         NodeResolver places = new NodeResolver(shell);
         List<Question> questions = running.stream()
-                .filter(node -> places.nodes().contains(node.name())) // A node that is cut off may not know a new one.
+                // The shard map may come from a partitioned node that does not know a newly added node.
+                .filter(node -> places.nodes().contains(node.name()))
                 .map(node -> new Question(node.name(), new Request.ListFaults()))
                 .toList();
         for (Answer answer : places.ask(questions)) {

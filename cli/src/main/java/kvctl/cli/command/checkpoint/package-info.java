@@ -1,10 +1,15 @@
 /**
- * {@code checkpoint save} stops all nodes with SIGSTOP while it copies what they have on the disk. A stopped process sends
- * nothing, so the copies fit together as after a power cut of all nodes at once: no acknowledged write is missing ({@link
- * kvctl.cluster.process.ProcessFreezer} lets them go on, whatever becomes of the command). Logs of nodes are not in it, and go on over a
- * restore. {@code checkpoint restore} kills the nodes, puts the files back ({@link kvctl.cluster.local.Swap}), and arranges the rest
- * ({@link kvctl.cli.command.checkpoint.CheckpointRestorer}). Members are those of then, addresses and settings those of now. What a process had only in
- * its memory does not come back: a leader that was cut off is there with its log, but does not take itself for the leader, and
- * serves no stale reads before it hears of one.
+ * Commands that save the state of a local cluster as a checkpoint and restore it.
+ *
+ * <p>{@code checkpoint save} suspends all nodes with SIGSTOP while it copies their files. A suspended process sends no
+ * messages, so the copies are crash-consistent, as if all nodes had crashed at the same instant, and no acknowledged
+ * write is missing. {@link kvctl.cluster.process.ProcessFreezer} resumes the nodes even if the command is killed. The
+ * nodes' log files are not part of a checkpoint and continue across a restore.
+ *
+ * <p>{@code checkpoint restore} kills the nodes, puts the saved files in place ({@link kvctl.cluster.local.Swap}) and
+ * then restores process states, faults and leaders ({@link kvctl.cli.command.checkpoint.CheckpointRestorer}). The
+ * members come from the checkpoint, while addresses and settings keep their current values. State that existed only in
+ * memory is not restored. For example, a partitioned leader gets its Raft log back but no longer considers itself the
+ * leader, and it serves no stale reads until a leader contacts it.
  */
 package kvctl.cli.command.checkpoint;

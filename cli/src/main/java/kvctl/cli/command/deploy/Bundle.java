@@ -15,20 +15,26 @@ import kvctl.node.auth.Access;
 import kvctl.node.topology.Topology;
 
 /**
- * All that starts a cluster in one kind of place, but for its secrets: they are named, and never in it.
+ * The files needed to deploy a cluster on one platform. Secrets are referenced by name but never included.
  *
- * @param files their text by name; {@code topology.yaml} has the nodes as they are there
- * @param hasImage a container's image is built of the folder, so the command has to be in it
- * @param steps what to type next; {@code DIR} stands for the folder
+ * @param files the content of each file, by name; {@code topology.yaml} describes the nodes as they will be deployed
+ * @param hasImage whether a container image is built from the output directory, which must then contain the kvctl
+ *     executable
+ * @param steps the commands that the user should run next, in which {@code DIR} stands for the output directory
  */
 record Bundle(Map<String, String> files, boolean hasImage, List<String> steps) {
     static final String TOPOLOGY = "topology.yaml";
     private static final String LABEL = "[a-z]([a-z0-9-]{0,50}[a-z0-9])?";
 
-    /** Java's own needs, and room for a command that is run in the container beside the node. */
+    /**
+     * Container memory for the JVM's own overhead and for a kvctl command that runs in the container next to the node.
+     */
     private static final long OVERHEAD_MIB = 320;
 
-    /** A bundle with an image, whose files every kind of container has in common. */
+    /**
+     * Creates a bundle for a container platform by adding the files that all such platforms need: the topology, the
+     * Dockerfile and {@code .dockerignore}.
+     */
     static Bundle ofContainers(Topology topology, Map<String, String> own, List<String> steps) {
         Map<String, String> files = new LinkedHashMap<>();
         files.put(TOPOLOGY, topology.toYaml());
@@ -39,8 +45,9 @@ record Bundle(Map<String, String> files, boolean hasImage, List<String> steps) {
     }
 
     /**
-     * The same nodes elsewhere. Whatever starts them names their certificates and tokens, and they refuse faults, which a
-     * local cluster obeys without being asked to.
+     * Returns a copy of the topology for deployment, with each node mapped to its new name and address. Certificate and
+     * token paths are cleared, because the platform's configuration supplies them. Fault injection, which a local
+     * cluster allows by default, is disabled.
      */
     static Topology moved(Topology topology, UnaryOperator<Topology.Node> move) {
         return new Topology(
@@ -60,30 +67,36 @@ record Bundle(Map<String, String> files, boolean hasImage, List<String> steps) {
                 topology.service().guardedBy("", ""));
     }
 
-    /** A name as hosts and services may have it; {@code otherwise} if it is not fit for one. */
+    /** Returns the name in lower case if that is a valid DNS label for a host or service, or else {@code fallback}. */
     static String label(String name, String otherwise) {
         String lower = name.toLowerCase(Locale.ROOT);
         return lower.matches(LABEL) ? lower : otherwise;
     }
 
-    /** Options for Java that give a node the memory that its settings say. */
+    /** Returns the JVM options that apply a node's memory settings. */
     static String javaOptions(Topology.Settings settings) {
         return settings.jvmFlags().stream()
                 .filter(flag -> flag.matches("-Xmx.*|-XX:MaxDirectMemorySize.*|.*ExitOnOutOfMemoryError"))
                 .collect(Collectors.joining(" "));
     }
 
-    /** The limit for a node's container: its heap, half as much for buffers, and the overhead. */
+    /**
+     * Returns the memory limit of a node's container in MiB: the heap, half as much again for direct buffers, and a
+     * fixed overhead.
+     */
     static long memoryMiB(Topology.Settings settings) {
         return (settings.heapBytes() * 3 / 2 >> 20) + OVERHEAD_MIB;
     }
 
-    /** The files of {@code cluster certs} that a node needs. The keys of other nodes are not among them. */
+    /**
+     * Returns the names of the files from {@code cluster certs} that a node needs. The private keys of other nodes are
+     * not included.
+     */
     static List<String> secrets(String node) {
         return List.of("ca.pem", node + ".pem", node + "-key.pem", Access.ADMIN_FILE, Access.DATA_FILE);
     }
 
-    /** The files that any of the nodes needs, each once. */
+    /** Returns the names of the certificate, key and token files that any node needs, without duplicates. */
     static List<String> secrets(Topology topology) {
         return topology.nodes().stream()
                 .flatMap(node -> secrets(node.name()).stream())

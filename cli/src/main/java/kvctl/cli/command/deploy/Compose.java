@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.TreeSet;
 import kvctl.node.topology.Topology;
 
-/** A cluster in containers of one machine, which publish their ports there: for Docker Compose. */
+/** Exports a cluster for Docker Compose, with one container per node and all ports published on a single host. */
 final class Compose {
     private static final String HEAD = """
             # Cluster '%1$s' in containers, written by 'kvctl topology export --format compose'.
@@ -62,7 +62,10 @@ final class Compose {
                 mem_limit: %6$dm
             """;
 
-    /** Services that build the same image at once fail with "image already exists". */
+    /**
+     * The build section, which only the first service gets, because services that build the same image concurrently
+     * fail with "image already exists".
+     */
     private static final String BUILD = """
                 build:
                   context: .
@@ -94,7 +97,10 @@ final class Compose {
                         "kvctl -c localhost:" + first + " --tls DIR/certs --token-file DIR/certs/data.token status"));
     }
 
-    /** A name that is fit for a project and an image. Clusters whose names differ must not share one, or they share their data. */
+    /**
+     * Derives a valid Compose project and image name from a cluster name. Different cluster names must give different
+     * results, or the clusters would share their data volumes.
+     */
     private static String project(String cluster) {
         String fit =
                 cluster.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9]+", "-").replaceAll("^-|-$", "");

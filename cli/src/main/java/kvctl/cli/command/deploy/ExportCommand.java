@@ -30,6 +30,10 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
+/**
+ * Implements {@code kvctl topology export}, which writes the files that deploy a cluster with Docker Compose,
+ * Kubernetes or systemd.
+ */
 @Command(
         name = "export",
         header = "Write the files that run such a cluster in containers or as services.",
@@ -49,7 +53,7 @@ import picocli.CommandLine.Option;
 public final class ExportCommand implements Callable<Integer> {
     private final Shell shell;
 
-    /** Where it is to run. */
+    /** The platform that the exported cluster will run on. The constants are the values of {@code --format}. */
     enum Place {
         COMPOSE(Compose::of),
         K8S(Kubernetes::of),
@@ -96,6 +100,7 @@ public final class ExportCommand implements Callable<Integer> {
         this.shell = shell;
     }
 
+    /** The {@code topology} parent command, which only groups subcommands and provides help text. */
     @Command(
             name = "topology",
             header = "Run a cluster of the same shape elsewhere.",
@@ -142,7 +147,10 @@ public final class ExportCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** Nodes that came later have no part in the beginning of a cluster, and it would wait for those that went. */
+    /**
+     * Returns the topology to export, with the current nodes as its initial members. Otherwise the new cluster would
+     * start without the nodes that were added later and would wait for those that were removed.
+     */
     private Topology topology() {
         try {
             if (file != null) {
@@ -166,7 +174,7 @@ public final class ExportCommand implements Callable<Integer> {
         }
     }
 
-    /** Somebody may have changed what was exported before. */
+    /** Fails if a file already exists with different content, because the user may have edited an earlier export. */
     private static void refuseToOverwrite(Path folder, Map<String, String> files) throws IOException {
         for (Map.Entry<String, String> each : files.entrySet()) {
             Path path = folder.resolve(each.getKey());
@@ -179,7 +187,10 @@ public final class ExportCommand implements Callable<Integer> {
         }
     }
 
-    /** The file that this program runs from is a command, unless somebody runs the bare jar. */
+    /**
+     * Copies the kvctl executable that this process runs from. Fails if the process was started from the plain jar,
+     * which has no launcher script.
+     */
     private static Path copyCommand(Path to) throws IOException {
         Path own;
         try {

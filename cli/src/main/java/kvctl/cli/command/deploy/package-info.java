@@ -1,2 +1,2 @@
-/** Topologies as files for those who run clusters elsewhere: Docker Compose, Kubernetes, systemd. */
+/** Exports a topology as deployment files for Docker Compose, Kubernetes or systemd. */
 package kvctl.cli.command.deploy;

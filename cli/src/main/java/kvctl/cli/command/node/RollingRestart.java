@@ -23,20 +23,23 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * Restarts nodes one after the other, so that clients hardly notice. A node that is to stop leads nothing any more, and
- * is not touched before all others have what was written without them: while one is away, each write waits for all
- * others.
+ * Performs a rolling restart: restarts nodes one at a time with minimal impact on clients. Each node transfers its
+ * leaderships before it stops. A node is not stopped until all the others have caught up on the writes they missed,
+ * because while it is down a write may need all the remaining replicas.
  */
 final class RollingRestart implements AutoCloseable {
     private static final long STEP_MS = 20;
 
-    /** Least time that a request has. */
+    /** Lower bound for the client's request timeout. */
     private static final long ASK_MS = 2_000;
 
-    /** Least time for a node to come back before the next one is stopped. */
+    /** Minimum time that a restarted node is given to rejoin before the next node is stopped. */
     private static final long BACK_MS = 60_000;
 
-    /** Longest that one group is handed over. After that the node tries it once more by itself while it stops. */
+    /**
+     * How long to wait for the leadership transfer of one group, unless the request timeout is longer. If the transfer
+     * has not completed by then, the node tries again itself during its shutdown.
+     */
     private static final long HAND_OVER_MS = 2_000;
 
     private final NodeStarter starts;
@@ -58,17 +61,24 @@ final class RollingRestart implements AutoCloseable {
                 .build();
     }
 
-    /** @param waitMs for the last one; 0: it is started and not waited for */
+    /**
+     * Restarts the given nodes. Nodes that are already down are restarted first and together, and the others one at a
+     * time.
+     *
+     * @param waitMs how long to wait for the last node to become ready; 0 starts it without waiting
+     */
     void run(List<Topology.Node> nodes, long waitMs) throws IOException {
         List<Topology.Node> left = new ArrayList<>(nodes);
         List<Topology.Node> down = nodes.stream().filter(this::isAway).toList();
         left.removeAll(down);
         if (!down.isEmpty()) {
-            starts.restart(down, () -> {}, left.isEmpty() ? waitMs : Math.max(waitMs, BACK_MS)); // Nobody misses them.
+            // These nodes are not serving requests, so restarting them together is harmless.
+            starts.restart(down, () -> {}, left.isEmpty() ? waitMs : Math.max(waitMs, BACK_MS));
             down.forEach(node -> restarted.add(node.id()));
         }
         if (left.size() > 1) {
-            // Who leads most comes last: its groups go to nodes that need not give them away again.
+            // Restart the node that leads the most groups last, so that its leaderships go to already restarted nodes
+            // and need not move again.
             ClusterView view = look();
             left.sort(Comparator.comparingInt(node -> led(view, node.id())));
         }
@@ -82,10 +92,10 @@ final class RollingRestart implements AutoCloseable {
     }
 
     /**
-     * Restarts one node and has something done to its files in between.
+     * Restarts one node and runs an action on its files while it is stopped.
      *
-     * @throws UserException if a group of it could not go on without it, or has nobody to copy from, and that does not
-     *     pass soon: nothing was done
+     * @throws UserException if one of the node's groups would have no majority or no replica to copy from, and this
+     *     does not resolve quickly; nothing has been changed in that case
      */
     void repair(Topology.Node node, NodeStarter.Between between, long waitMs) throws IOException {
         ShardMap.Group group = RemovalSafetyCheck.awaitWithout(shell, starts.dir(), this::look, node.id())
@@ -101,7 +111,10 @@ final class RollingRestart implements AutoCloseable {
         starts.restart(List.of(node), between, waitMs);
     }
 
-    /** What a paused node has in memory is still there. */
+    /**
+     * Returns whether a node is already out of service. In an in-memory cluster a paused node does not count as down,
+     * because it still holds its data.
+     */
     private boolean isAway(Topology.Node node) {
         State state = starts.dir().state(node.name());
         return starts.topology().isInMemory() ? !state.alive() : state != State.RUNNING;
@@ -111,7 +124,7 @@ final class RollingRestart implements AutoCloseable {
         return look(ClusterView.NODE_MS);
     }
 
-    /** If nobody answers, the groups are those of the topology. */
+    /** Polls the status of all nodes. If none responds, the view takes its groups from the stored topology. */
     private ClusterView look(long nodeMs) {
         client.setRequestTimeoutMs(Math.max(nodeMs, ASK_MS));
         return client.await(ClusterView.ask(client, starts.topology().shardMap(), nodeMs));
@@ -123,13 +136,14 @@ final class RollingRestart implements AutoCloseable {
                 .count();
     }
 
-    // --- before a node stops ---
+    // --- Preparing a node for shutdown ---
 
     /**
-     * Until the others have all that they need to go on without the node.
+     * Waits until the other nodes have caught up, so that the groups can continue without the next node to be
+     * restarted.
      *
-     * @param nodes all that are restarted; others that do not run stay so
-     * @throws UserException if one does not have it in time; the node runs on as it was
+     * @param nodes all nodes in this rolling restart; any other node that is down is expected to stay down
+     * @throws UserException if another node does not catch up in time; the next node then keeps running unchanged
      */
     private void awaitOthers(Topology.Node next, List<Topology.Node> nodes, long waitMs) {
         Set<Integer> down = starts.topology().present().stream()
@@ -137,7 +151,8 @@ final class RollingRestart implements AutoCloseable {
                 .map(Topology.Node::id)
                 .collect(Collectors.toSet());
         boolean forgets = starts.topology().isInMemory();
-        boolean mayCure = nodes.size() == 1 && !forgets; // It may be what the others lack; its data is on its disk.
+        // Restarting this one node may be what fixes the cluster, and its data is safe on disk.
+        boolean mayCure = nodes.size() == 1 && !forgets;
         RemovalSafetyCheck safe =
                 RemovalSafetyCheck.await(shell, this::look, mayCure ? ClusterView.ELECTION_MS : waitMs, each -> {
                     RemovalSafetyCheck.Gap gap = each.gap(next.id(), down, forgets);
@@ -168,7 +183,10 @@ final class RollingRestart implements AutoCloseable {
                 "kvctl status" + (wasRestarted ? "; kvctl restart " + next.name() + " continues" : ""));
     }
 
-    /** One group after the other: no two are without a leader at the same moment. */
+    /**
+     * Transfers all of a node's leaderships, one group at a time, so that no two groups are leaderless at the same
+     * moment.
+     */
     private void handOver(int nodeId) {
         ClusterView view = look();
         for (ShardMap.Group group : view.groups()) {
@@ -178,7 +196,7 @@ final class RollingRestart implements AutoCloseable {
         }
     }
 
-    /** Returns what the nodes say then. */
+    /** Transfers the leadership of one group away from a node and returns the resulting view of the cluster. */
     private ClusterView handOver(ClusterView before, ShardMap.Group group, int nodeId) {
         ClusterView.Node next = successor(before, group, nodeId);
         if (next == null) {
@@ -187,7 +205,8 @@ final class RollingRestart implements AutoCloseable {
         try {
             client.await(client.transferAsync(group.groupId(), next.place().nodeId()));
         } catch (KvException e) {
-            return look(); // It does not lead any more, or will try by itself.
+            // The node is no longer the leader, or it will retry the transfer itself during its shutdown.
+            return look();
         }
         List<Integer> notYet = List.of(0, nodeId);
         ClusterView view = shell.poll(
@@ -203,7 +222,11 @@ final class RollingRestart implements AutoCloseable {
         return view;
     }
 
-    /** The follower that need not give it away again, and of those who leads most, as nodes of one machine do best; null: none. */
+    /**
+     * Chooses the follower that should take over a group's leadership, or returns null if there is none. It prefers a
+     * node that has already been restarted, so that leadership need not move again, and then the node that leads the
+     * most groups, because nodes that share a machine perform best with co-located leaders.
+     */
     private ClusterView.Node successor(ClusterView view, ShardMap.Group group, int nodeId) {
         return group.nodeIds().stream()
                 .filter(id -> id != nodeId)

@@ -22,6 +22,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code kvctl cluster status}, which shows the process state, groups and resource usage of each node of a
+ * local cluster.
+ */
 @Command(
         name = "status",
         header = "Show the node processes of a cluster.",
