@@ -8,11 +8,14 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.Build;
 
 /**
- * A cluster as a StatefulSet. Its pods go by ordinal names, so the nodes of the exported topology have these, and the hosts that
- * the headless service gives them.
+ * Exports a cluster as a Kubernetes StatefulSet. Its pods have ordinal names, so the exported topology uses these as
+ * node names, together with the host names that the headless service assigns.
  */
 final class Kubernetes {
-    /** Kubernetes pulls "latest" at every start, also where the image was loaded by hand and no registry has it. */
+    /**
+     * The image tag, derived from the release number. The tag "latest" is avoided because Kubernetes would pull it on
+     * every start, which fails if the image was loaded by hand and is in no registry.
+     */
     private static final String TAG = Build.THIS.number().replaceAll("[^A-Za-z0-9_.-]+", "-");
 
     private static final String MANIFEST = """
@@ -172,7 +175,10 @@ final class Kubernetes {
                         "kubectl exec " + name + "-0 -- kvctl status"));
     }
 
-    /** All pods have one template, and so one volume of secrets; only the folder that is mounted can depend on the pod. */
+    /**
+     * Renders the items of the secret volume, with a separate directory for each node. All pods share one template and
+     * therefore one secret volume, so only the mounted subdirectory can depend on the pod.
+     */
     private static String folders(Topology topology) {
         return topology.nodes().stream()
                 .flatMap(node -> Bundle.secrets(node.name()).stream()

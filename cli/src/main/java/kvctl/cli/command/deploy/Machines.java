@@ -9,15 +9,20 @@ import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.text.UserException;
 
-/** The machines that nodes are to run on: those of {@code --hosts}, and otherwise those of the topology. */
+/**
+ * Assigns the nodes of an exported topology to hosts, using {@code --hosts} where given and the topology's own hosts
+ * otherwise.
+ */
 final class Machines {
     private static final int SHOWN_NODES = 5;
 
     private Machines() {}
 
     /**
-     * @param hosts {@code NODE=HOST[:PORT]} each
-     * @throws UserException unless all nodes can reach each other there
+     * Returns the topology with each node moved to its assigned host.
+     *
+     * @param hosts assignments of the form {@code NODE=HOST[:PORT]}
+     * @throws UserException if the nodes could not all reach each other at the resulting addresses
      */
     static Topology place(Topology topology, List<String> hosts) {
         Map<String, Topology.Node> named = new HashMap<>();

@@ -5,11 +5,17 @@ import java.util.List;
 import java.util.Map;
 import kvctl.node.topology.Topology;
 
-/** Nodes as services of the machines that the topology names: one unit for all, by the name of the node. */
+/**
+ * Exports a cluster as systemd services on the hosts that the topology names. All nodes share one template unit, whose
+ * instance name is the node name.
+ */
 final class Systemd {
     static final String UNIT = "kvctl@.service";
 
-    /** Without MemoryDenyWriteExecute: Java compiles while it runs. */
+    /**
+     * The text of the unit file. It omits MemoryDenyWriteExecute, because the JVM's JIT compiler generates code at run
+     * time.
+     */
     private static final String TEXT = """
             # A node of cluster '%1$s', written by 'kvctl topology export --format systemd'. On each machine with a node, put
             # the kvctl command into /usr/local/bin, and this file and topology.yaml into /etc/kvctl. Of certs/, copy only the

@@ -13,6 +13,7 @@ import kvctl.text.UserException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests the preconditions of {@code checkpoint save}. */
 final class CheckpointSaveTest {
     @TempDir
     Path home;
@@ -24,7 +25,10 @@ final class CheckpointSaveTest {
         return new ShardMap(1, 1, "id", new int[1], new int[1], List.of(), all, ShardMap.Steering.FREE);
     }
 
-    /** It would keep a log that the others then write anew. */
+    /**
+     * A remote node would not be rolled back, so it would keep log entries that the restored nodes then write
+     * differently.
+     */
     @Test
     void aNodeOnAnotherMachineCantBeTakenBack() throws Exception {
         ClusterDir dir = new ClusterDir(home.resolve("demo"));

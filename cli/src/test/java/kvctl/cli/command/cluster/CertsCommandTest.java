@@ -16,7 +16,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The files that {@code cluster certs} leaves. RunningItIT has a cluster go through the same steps. */
+/**
+ * Tests the files that {@code cluster certs} writes. {@code RunningItIT} takes a running cluster through the same
+ * steps.
+ */
 final class CertsCommandTest {
     private final TestConsole kv = new TestConsole();
 

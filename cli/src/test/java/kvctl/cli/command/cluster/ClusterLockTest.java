@@ -8,11 +8,15 @@ import kvctl.cluster.local.ClusterDir;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests that {@link ClusterLock} excludes other commands, both in the same process and in other processes. */
 final class ClusterLockTest {
     @TempDir
     Path home;
 
-    /** The page of 'ui' runs commands in the prompt's own process. */
+    /**
+     * Two commands can compete for the lock within one process, because the web UI runs its commands in the REPL's
+     * process.
+     */
     @Test
     void aSecondCommandOfTheSameProcessDoesNotFreeTheLock() throws Exception {
         try (ClusterLock first = ClusterLock.take(dir()).orElseThrow()) {
@@ -42,7 +46,7 @@ final class ClusterLockTest {
         return new ClusterDir(home.resolve("demo"));
     }
 
-    /** Another process, which ends with 1 if it does not get the lock. */
+    /** A separate process that tries to acquire the cluster lock and exits with code 1 if it cannot. */
     static final class Other {
         private Other() {}
 

@@ -15,11 +15,15 @@ import kvctl.text.UserException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests how {@link LocalProcesses} reports errors. */
 final class LocalProcessesTest {
     @TempDir
     Path home;
 
-    /** As every command does: whoever repairs a cluster goes on with the next node then. */
+    /**
+     * An I/O failure must surface as a {@code UserException}, as it does in every command, so that code that repairs a
+     * cluster can continue with the next node.
+     */
     @Test
     void aFileThatCannotBeUsedIsAnErrorInOurWords() throws Exception {
         TestConsole kv = new TestConsole();

@@ -6,6 +6,7 @@ import java.util.List;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.Test;
 
+/** Tests the commands and changed settings that {@link TopologyDiff} derives from an edited topology file. */
 class TopologyDiffTest {
     private static final String BEFORE = """
             cluster: lab

@@ -20,6 +20,7 @@ import kvctl.text.UserException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests how {@link UpPlan} resolves and validates the options of {@code cluster up}. */
 class UpPlanTest {
     private static final UpPlan.UpRequest NOTHING = new UpPlan.UpRequest(null, null, null, null, null, null);
 
@@ -62,7 +63,7 @@ class UpPlanTest {
                 .isFalse();
     }
 
-    /** What deletes the data comes last, and says so. */
+    /** The option that deletes the data must be listed last and carry a warning. */
     @Test
     void aNodeMoreIsAnsweredWithWaysThatKeepTheData() throws IOException {
         String three =
@@ -92,7 +93,9 @@ class UpPlanTest {
                 .contains("kvctl cluster up --name lab2 --nodes 4 --groups 1 --base-port 7204 ");
     }
 
-    /** The file that it began with starts it again, and so does the one that it was brought to. */
+    /**
+     * The cluster can be started both from its original topology file and from the file that was last applied to it.
+     */
     @Test
     void aClusterWhoseNodesCameAndWentStartsFromItsFile() throws IOException {
         String two = "cluster: lab\nnodes: {a: {port: 7201}, b: {port: 7202}}\ngroups: {g: [a, b]}\n";

@@ -22,7 +22,7 @@ import kvctl.protocol.Build;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What is exported is what the tools of those places take, as far as they are here to be asked. */
+/** Tests the exported deployment files, and validates them with each platform's own tools where those are installed. */
 class BundleTest {
     private static final ObjectMapper YAML = new ObjectMapper(new YAMLFactory());
     private static final Path EXAMPLES = Path.of("../examples");
@@ -116,7 +116,10 @@ class BundleTest {
                 .toList();
     }
 
-    /** With the models of the official client, which know every field of the API and refuse any other. */
+    /**
+     * Parses the manifests with the models of the official Kubernetes client, which reject any field that is not in the
+     * API.
+     */
     @Test
     void kubernetesKnowsEveryFieldOfItsManifests() throws IOException {
         List<String> kinds = new ArrayList<>();

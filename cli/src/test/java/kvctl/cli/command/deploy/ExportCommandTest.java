@@ -20,7 +20,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A new cluster is to be as the old one is, not as that began. */
+/**
+ * Tests {@code topology export}, including that it exports a cluster's current nodes and groups rather than its initial
+ * ones.
+ */
 class ExportCommandTest {
     private static final String LOCAL = "../examples/three-nodes.yaml";
 

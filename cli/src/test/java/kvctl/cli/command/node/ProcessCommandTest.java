@@ -14,7 +14,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The sentences about nodes that have no process to act on. */
+/**
+ * Tests the messages that commands such as {@code kill} and {@code pause} print for nodes that have no running process.
+ */
 class ProcessCommandTest {
     private final TestConsole kv = new TestConsole();
     private ClusterDir dir;

@@ -14,12 +14,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Who can be spared, as a group's nodes describe themselves. Node 2 leads. */
+/**
+ * Tests which nodes {@link RemovalSafetyCheck} considers safe to remove or restart, given the replica states that a
+ * group's nodes report. Node 2 is always the leader.
+ */
 final class RemovalSafetyCheckTest {
     private static final int LEADER = 2;
     private static final long COMMITTED = 10;
 
-    /** What a node says of its replica. */
+    /** The state that a node reports for its replica. */
     private record Said(String role, int leaderId, long lastIndex) {}
 
     private static final Said FOLLOWS = new Said("follower", LEADER, COMMITTED);
@@ -27,7 +30,11 @@ final class RemovalSafetyCheckTest {
     private static final Said COPIES = new Said("learner", LEADER, 3);
     private static final Said SILENT = null;
 
-    /** @param plan nodes that the group is to have; all that say something are members */
+    /**
+     * Builds a cluster view with one group, whose current members are the nodes with the given replica states.
+     *
+     * @param plan the ids of the nodes that the shard map assigns to the group
+     */
     private static ClusterView view(List<Integer> plan, Said... said) {
         List<ShardMap.Node> places = IntStream.rangeClosed(1, said.length)
                 .mapToObj(id -> new ShardMap.Node(id, "n" + id, "127.0.0.1", 7100 + id))
@@ -111,7 +118,10 @@ final class RemovalSafetyCheckTest {
         assertThat(oneIsDown.needing(2)).as("no part of the plan").isNotNull();
     }
 
-    /** Else the vote that it was just given may be undone, or need those that voted before (M3, M8). */
+    /**
+     * Until the promotion to voter is committed, it may be rolled back or still need a majority of the previous voters
+     * (M3, M8).
+     */
     @Test
     void whoWasJustMadeAVoterCountsOnceThatIsCommitted() {
         List<Integer> plan = List.of(1, 2, 3);
