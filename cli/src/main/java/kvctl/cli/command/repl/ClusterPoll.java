@@ -23,8 +23,8 @@ import kvctl.text.Bytes;
 import kvctl.text.UserException;
 
 /**
- * Looks at the cluster in the background, so that the REPL's prompt, completion and notices never wait for it. It has a
- * connection of its own. {@link #latest} and {@link #keys} may be called from any thread.
+ * Polls the cluster on a background thread, so that the REPL's prompt, completion and notices never block on the
+ * cluster. The poller uses its own connection. {@link #latest} and {@link #keys} may be called from any thread.
  */
 final class ClusterPoll implements AutoCloseable {
     private static final long EVERY_MS = 700;
@@ -43,11 +43,11 @@ final class ClusterPoll implements AutoCloseable {
     private boolean lost;
 
     /**
-     * What was seen last.
+     * The result of one poll of the cluster.
      *
-     * @param name of the cluster; null if none is running
-     * @param view null if no node answered
-     * @param atNs when, by the clock of {@link System#nanoTime}
+     * @param name the name of the cluster, or null if no cluster is running
+     * @param view the state of the cluster, or null if no node responded
+     * @param atNs the time of the poll, from {@link System#nanoTime}
      */
     record Seen(String name, ClusterView view, long atNs) {
         long ageMs() {
@@ -57,7 +57,12 @@ final class ClusterPoll implements AutoCloseable {
 
     private record Keys(String prefix, List<byte[]> found, long atNs) {}
 
-    /** @param looked told after each look what has changed, often nothing; on the thread of the poll */
+    /**
+     * Creates the poller and starts its thread.
+     *
+     * @param changeListener called on the polling thread after each poll with a description of each change, often an
+     *     empty list
+     */
     ClusterPoll(Map<String, String> env, Settings settings, Consumer<List<String>> looked) {
         this.env = env;
         this.settings = settings;
@@ -71,18 +76,21 @@ final class ClusterPoll implements AutoCloseable {
         return latest;
     }
 
-    /** The cluster is one of this machine, and no process of it runs. */
+    /** Returns whether the polled cluster is a local cluster with no running process. */
     boolean isDown() {
         Target now = target;
         return now != null && now.isDown();
     }
 
-    /** Follows the cluster that these name. */
+    /** Switches to the cluster that the given settings select, starting with the next poll. */
     void follow(Settings newSettings) {
         settings = newSettings;
     }
 
-    /** Keys with this prefix, at most {@code limit}; few or none if the answer does not come within {@code waitMs}. */
+    /**
+     * Returns up to {@code limit} keys that start with the prefix, for tab completion. Returns an empty list if the
+     * scan fails or takes longer than {@code waitMs}. The last result is cached briefly.
+     */
     List<byte[]> keys(String prefix, int limit, long waitMs) {
         Keys known = keys;
         if (known != null
@@ -133,7 +141,10 @@ final class ClusterPoll implements AutoCloseable {
         }
     }
 
-    /** Waits until nodes have answered or no cluster is there to be asked, at most so long. */
+    /**
+     * Waits up to {@code timeoutMs} until a poll has either received a response from the cluster or found that no
+     * cluster is running.
+     */
     synchronized void awaitFirst(long ms) {
         long end = System.nanoTime() + ms * 1_000_000;
         try {
@@ -209,7 +220,7 @@ final class ClusterPoll implements AutoCloseable {
 
     private static void moveNews(ShardMap before, ShardMap now, List<String> news) {
         if (now.revision() <= before.revision()) {
-            return; // Another node answered this time, and knows less.
+            return; // The shard map is not newer. This poll may have been served by another node whose map is stale.
         }
         if (now.number() > before.number()) {
             news.add("configuration " + now.number() + ": "

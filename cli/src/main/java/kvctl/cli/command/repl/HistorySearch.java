@@ -3,7 +3,10 @@ package kvctl.cli.command.repl;
 import org.jline.reader.History;
 import org.jline.reader.LineReader;
 
-/** Up and down on the prompt: through the lines of the history that begin with what was typed. */
+/**
+ * Implements prefix search in the REPL's history: the Up and Down keys step through the entries that start with the
+ * text typed so far.
+ */
 final class HistorySearch {
     private final LineReader reader;
     private String typed;
@@ -14,17 +17,23 @@ final class HistorySearch {
         this.reader = reader;
     }
 
-    /** A new prompt: what was found before means nothing any more. */
+    /** Discards the current search. Called before each new prompt. */
     void begin() {
         shown = null;
     }
 
-    /** To the line above, if there are several; else to an earlier command. */
+    /**
+     * Handles the Up key: moves the cursor up within a multi-line command, or else shows the previous matching history
+     * entry.
+     */
     boolean up() {
         return reader.getBuffer().up() || find(-1);
     }
 
-    /** To the line below, if there are several; else to a later command, and at last to what was typed. */
+    /**
+     * Handles the Down key: moves the cursor down within a multi-line command, or else shows the next matching history
+     * entry. After the newest match, restores the text that the user typed.
+     */
     boolean down() {
         return reader.getBuffer().down() || find(1);
     }

@@ -7,16 +7,19 @@ import kvctl.cli.core.syntax.PastePrefix;
 import kvctl.cli.core.syntax.Tokenizer;
 import picocli.CommandLine;
 
-/** What people type at any prompt, in the words of this one. Stateless. */
+/**
+ * Translates command names that users know from other shells, such as {@code GET}, {@code ?} and {@code clear}, to
+ * kvctl's command names. Stateless.
+ */
 final class InputAliases {
-    /** Commands of other prompts. */
+    /** Maps commands that are common in other shells to their equivalents in this REPL. */
     static final Map<String, String> ELSEWHERE = Map.of("?", "help", "clear", "\\clear", "history", "\\history");
 
     private InputAliases() {}
 
     /**
-     * The same line with its command as it is called here: {@code GET a} is {@code get a}, and {@code ?} is {@code help}. Keys,
-     * values and all else stay as they were typed.
+     * Returns the line with its command and subcommand names in canonical form: {@code GET a} becomes {@code get a},
+     * and {@code ?} becomes {@code help}. Keys, values and all other text are left as typed.
      */
     static String meant(CommandLine root, String text) {
         List<Tokenizer.Token> tokens = Tokenizer.split(text).tokens();
@@ -35,21 +38,28 @@ final class InputAliases {
             longer += name.length() - token.text().length();
             command = command.getSubcommands().get(name);
             if (command == null) {
-                break; // One of the prompt's own.
+                break; // The alias names a backslash command, which is not in the command tree.
             }
         }
         return meant.toString();
     }
 
-    /** The command that a word names; null if it names none. */
+    /**
+     * Returns the subcommand of {@code parent} that the token names, directly or through an alias, or null if there is
+     * none.
+     */
     static CommandLine command(CommandLine above, String word) {
         String name = name(above, word);
         return name == null ? null : above.getSubcommands().get(name);
     }
 
-    /** What a word is called here that stands where a command does; null if it is none. */
+    /**
+     * Returns the canonical name for a token in the position of a subcommand of {@code parent}, or null if the token is
+     * neither a subcommand nor an alias.
+     */
     static String name(CommandLine above, String word) {
-        boolean takesWords = !above.getCommandSpec().positionalParameters().isEmpty(); // check FILE
+        // A command with positional arguments, as in "check FILE", accepts only exact subcommand names.
+        boolean takesWords = !above.getCommandSpec().positionalParameters().isEmpty();
         if (takesWords || above.getSubcommands().containsKey(word)) {
             return above.getSubcommands().containsKey(word) ? word : null;
         }

@@ -28,7 +28,10 @@ import kvctl.text.UserException;
 import org.jline.reader.History;
 import org.jline.utils.InfoCmp.Capability;
 
-/** The commands of the REPL itself; they begin with a backslash so that they never collide with the cluster's. */
+/**
+ * Implements the REPL's own commands, such as {@code \set} and {@code \watch}. Their names start with a backslash so
+ * that they never collide with regular kvctl commands.
+ */
 public final class MetaCommands {
     private static final Map<String, String> KNOWN = new LinkedHashMap<>();
 
@@ -66,7 +69,7 @@ public final class MetaCommands {
         return KNOWN.get(name).replaceFirst("^.*  ", "");
     }
 
-    /** Runs it. Returns 0, or the exit code of what went wrong. */
+    /** Runs a backslash command and reports any error. Returns the exit code, which is 0 on success. */
     int run(String text, Tokenizer.Line line) {
         code = 0;
         try {
@@ -143,7 +146,7 @@ public final class MetaCommands {
         shell.note("format is " + repl.settings().get("format"));
     }
 
-    /** Settings that something else has to be told of. */
+    /** Applies the current value of a setting to the shell or the line reader, if that component holds its own copy. */
     private void effect(String name) {
         ReplSettings settings = repl.settings();
         switch (name) {
@@ -172,8 +175,9 @@ public final class MetaCommands {
             }
         }
         if (words.length == 2) {
+            // Setting the current value changes nothing, but reports an error if the setting does not exist.
             repl.settings()
-                    .set(words[1], String.valueOf(repl.settings().get(words[1]))); // Complains of an unknown name.
+                    .set(words[1], String.valueOf(repl.settings().get(words[1])));
         }
     }
 
@@ -246,12 +250,13 @@ public final class MetaCommands {
             shell.note("every " + Durations.text(everyMs) + ": " + command + "   " + now + "   Ctrl-C ends it");
             code = repl.runCommand(command, watched);
             if (code == ExitCode.USAGE.code()) {
-                return; // Any other error may be what is watched for.
+                // Only a usage error stops the watch. Any other error may be the condition that the user is watching.
+                return;
             }
             try {
                 shell.pause(everyMs);
             } catch (Shell.Cancelled e) {
-                return; // That is how a watch ends.
+                return; // Ctrl-C is the normal way to stop a watch, so it is not reported as an error.
             }
         }
     }

@@ -3,7 +3,10 @@ package kvctl.cli.command.repl;
 import org.jline.reader.LineReader;
 import org.jline.reader.impl.LineReaderImpl;
 
-/** What a terminal sends as pasted goes into the line as it is, and waits there for Enter. */
+/**
+ * Handles bracketed paste: pasted text is inserted into the line buffer without being interpreted as keys, and does not
+ * run until the user presses Enter.
+ */
 final class Paste {
     private Paste() {}
 
@@ -27,8 +30,9 @@ final class Paste {
     }
 
     /**
-     * The text with line feeds. Some terminals send a carriage return for each character that ends a line, so that a
-     * text from Windows arrives with two for each: then there is no single one in it, and two at its end.
+     * Converts all line endings in pasted text to LF. Some terminals send CR for both CR and LF, so a Windows line
+     * ending arrives as two CRs. That case is assumed if the text ends with two CRs and contains no LF and no unpaired
+     * CR.
      */
     static String lines(String pasted) {
         boolean isDoubled = pasted.endsWith("\r\r")

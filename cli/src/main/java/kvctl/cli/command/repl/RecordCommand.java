@@ -8,6 +8,10 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/**
+ * The {@code record} command, which starts or stops recording the REPL session as a script, or shows the state of the
+ * recording.
+ */
 @Command(
         name = "record",
         header = "Write what you type at the prompt into a script that runs again.",
@@ -44,7 +48,7 @@ public final class RecordCommand implements Callable<Integer> {
             description = "A new file; else session.kv, or the next free name.")
     private String file;
 
-    /** For TAB. */
+    /** The tab completion candidates for the {@code on|off} argument. */
     static final class OnOff implements Iterable<String> {
         @Override
         public java.util.Iterator<String> iterator() {

@@ -34,13 +34,19 @@ import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
 
 /**
- * Writes what is typed into a script that runs the same way again. A person is slow: when the next line is typed, there is a new
- * leader, or all nodes are back. A script has to wait for that, so the recorder looks what there was.
+ * Records the commands typed in the REPL as a script that reproduces the session.
+ *
+ * <p>A user types slowly, so by the time the next command is entered a new leader may have been elected or all nodes
+ * may have restarted. A script has to wait for that explicitly. After a command that changes the cluster, the recorder
+ * therefore inspects the cluster's state when the next command starts, and inserts matching {@code wait} commands.
  */
 final class Recorder implements TypedLines {
     private static final Set<String> LEAVING = Set.of("exit", "quit", "\\q");
 
-    /** Which of them it is depends on the moment. */
+    /**
+     * The exit codes of a request that the cluster could not serve. Which one occurs depends on timing, so a recorded
+     * script accepts any of them.
+     */
     private static final List<ExitCode> NO_ANSWER =
             List.of(ExitCode.NO_QUORUM, ExitCode.UNKNOWN_OUTCOME, ExitCode.UNREACHABLE);
 
@@ -52,14 +58,19 @@ final class Recorder implements TypedLines {
     private final OutputStream out;
     private int lines;
 
-    /** What the last recorded command did to nodes or groups; null: there is nothing to wait for. */
+    /** The effect of the last recorded command on nodes or groups, or null if the script has nothing to wait for. */
     private Effect change;
 
     private long changedNs;
     private long pauseMs;
     private CompletableFuture<ClusterView> look;
 
-    /** @param name null: one that no file has */
+    /**
+     * Creates the script file, which must not exist yet, and writes its header.
+     *
+     * @param name the file name, or null to use the first unused one of {@code session.kv}, {@code session-2.kv} and so
+     *     on
+     */
     Recorder(Shell shell, String name) {
         this.shell = shell;
         Path wanted = Path.of(name == null ? "session.kv" : name);
@@ -84,12 +95,12 @@ final class Recorder implements TypedLines {
         return file;
     }
 
-    /** {@code session.kv has 3 lines}. */
+    /** Describes the progress of the recording, for example {@code session.kv has 3 lines}. */
     String state() {
         return file + " has " + Words.count(lines, "line");
     }
 
-    /** How it is run. */
+    /** Returns the shell command that replays the recorded script. */
     String again() {
         return "kvctl -f " + Words.quoted(file.toString());
     }
@@ -97,19 +108,20 @@ final class Recorder implements TypedLines {
     @Override
     public void begins() {
         look = null;
-        shell.errors().takeLast(); // So that what is there at the end is of this line.
+        // Clears the previous error and implied option, so that any found afterwards belong to this command.
+        shell.errors().takeLast();
         shell.console().takeImplied();
         if (change == null) {
             return;
         }
         pauseMs = (System.nanoTime() - changedNs) / 1_000_000;
-        try { // Beside the command, which is not to wait for silent nodes.
+        try { // Fetches the cluster's state in the background, so that unresponsive nodes do not delay the command.
             shell.connection().ask(client -> {
                 look = ClusterView.ask(client, null);
                 return CompletableFuture.completedFuture(null);
             });
         } catch (UserException | KvException e) {
-            look = null; // No cluster is there.
+            look = null; // No cluster is available.
         }
     }
 
@@ -132,7 +144,8 @@ final class Recorder implements TypedLines {
         } else {
             waits().forEach(this::write);
             String written = code == 0 ? with(implied, text, line) : "expect-error " + expected(code) + " " + text;
-            // A grep that finds nothing ends a script, and not the prompt.
+            // A pipe to a failing command, such as a grep without matches, stops a script but not the REPL. Appending
+            // "|| true" ignores that failure.
             write(written.stripTrailing() + (line.pipe() == null ? "" : " || true"));
             lines++;
             if (command != null && command.effect().takesTime()) {
@@ -142,7 +155,11 @@ final class Recorder implements TypedLines {
         }
     }
 
-    /** Somebody confirmed it for his cluster. */
+    /**
+     * Returns whether the arguments are {@code cluster down --purge} without a cluster name. Such a command is recorded
+     * only as a comment, because the user confirmed the deletion for their own cluster, not for whichever cluster the
+     * script is replayed on.
+     */
     static boolean purgesWhatIsThere(String... words) {
         List<String> all = List.of(words);
         return all.size() > 1
@@ -151,12 +168,12 @@ final class Recorder implements TypedLines {
                 && all.stream().skip(2).allMatch(word -> word.startsWith("-"));
     }
 
-    /** The command; null: there is none. */
+    /** Returns the command table entry for the command in the arguments, or null if the command is unknown. */
     private static CommandTable.Row known(String... words) {
         return CommandTable.of(Arrays.copyOfRange(words, place(words), words.length));
     }
 
-    /** Where it begins: options of all commands may stand in front. */
+    /** Returns the index of the command name in the arguments, skipping any global options that precede it. */
     private static int place(String... words) {
         int first = 0;
         while (first < words.length - 1 && words[0].startsWith("-") && !CommandTable.has(words[first])) {
@@ -172,7 +189,10 @@ final class Recorder implements TypedLines {
                 : actual.name();
     }
 
-    /** The line with an option behind the name of its command. */
+    /**
+     * Returns the command line with the option inserted after the command name. Returns it unchanged if the option is
+     * empty or the command is unknown.
+     */
     static String with(String option, String text, Tokenizer.Line line) {
         String[] words = CommandRun.own(line.words());
         CommandTable.Row command = known(words);
@@ -209,17 +229,22 @@ final class Recorder implements TypedLines {
         }
     }
 
-    /** What was so when the line was typed, after the last change. */
+    /**
+     * Returns the {@code sleep} and {@code wait} commands that make the script wait for the state that the cluster had
+     * reached, after the last change, when the user entered the current command. Clears the pending change.
+     */
     private List<String> waits() {
         List<String> waits = new ArrayList<>();
         if (change == null) {
             return waits;
         }
-        if (change == Effect.BREAKS) { // Who is cut off or slow goes on leading for a while.
+        if (change == Effect.BREAKS) {
+            // An isolated or slow node remains the leader for a while, so allow time for an election.
             waits.add("sleep " + Math.min(pauseMs, ELECTION_MS) + "ms");
         }
         ClusterView view = look == null ? null : seen();
-        // Right after a link is cut all looks well, and the script would wait for what never comes again.
+        // Right after a link is cut the cluster still looks healthy. With a fault active, "wait healthy" could wait for
+        // a state that never returns.
         if (view != null && view.isHealthy() && view.faults().isEmpty()) {
             waits.add("wait healthy");
         } else if (view != null) {
@@ -256,7 +281,7 @@ final class Recorder implements TypedLines {
         }
     }
 
-    /** Ends it, and says how to run it. */
+    /** Stops the recording and prints the command that replays the script. */
     @Override
     public void left() {
         shell.typedLines(null);

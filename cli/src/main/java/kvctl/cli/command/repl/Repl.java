@@ -46,7 +46,10 @@ import org.jline.utils.Signals;
 import org.jline.widget.AutosuggestionWidgets;
 import picocli.CommandLine;
 
-/** The interactive prompt. It runs the same command lines as a script does, and adds those behind a backslash. */
+/**
+ * The interactive shell (REPL). It accepts the same command lines as a script, plus the backslash commands of
+ * {@link MetaCommands}.
+ */
 public final class Repl {
     private static final long FIRST_LOOK_MS = 2_000;
     private static final int HISTORY_LINES = 5_000;
@@ -87,19 +90,19 @@ public final class Repl {
     }
 
     /**
-     * Talks to the user on the process's terminal until the user leaves.
+     * Runs the REPL on the process's terminal until the user quits.
      *
-     * @param shell its base settings name the cluster
-     * @return exit code: 0
+     * @param shell the shell whose base settings select the cluster
+     * @return the exit code, which is always 0
      */
     public static int run(Shell shell, Runner commands) {
         return run(shell, commands, end -> {});
     }
 
     /**
-     * As above.
+     * Runs the REPL on the process's terminal until the user quits or the caller stops it.
      *
-     * @param onStart told before the first prompt how to {@link #end} it
+     * @param onStart called before the first prompt with an action that stops the REPL; see {@link #end}
      */
     public static int run(Shell shell, Runner commands, Consumer<Runnable> onStart) {
         TerminalModes modes = new TerminalModes();
@@ -114,7 +117,7 @@ public final class Repl {
         }
     }
 
-    /** Leaves as if the user had; from any thread, also while a command runs. */
+    /** Stops the REPL as if the user had quit. May be called from any thread, even while a command is running. */
     private void end() {
         ended = true;
         shell.cancel();
@@ -162,15 +165,18 @@ public final class Repl {
         bind(made, "kvctl-down", search::down, KeyMap.key(terminal, Capability.key_down), "\u001b[B");
     }
 
-    /** By name, because what has none does not work while a list of completions is shown. */
+    /**
+     * Binds keys to a JLine widget. The widget is registered by name, because unnamed widgets do not work while a
+     * completion list is shown.
+     */
     private static void bind(LineReader made, String name, Widget widget, String... keys) {
         made.getWidgets().put(name, widget);
         made.getKeyMaps().get(LineReader.MAIN).bind(new Reference(name), keys);
     }
 
     /**
-     * At the prompt Ctrl-C is a key like others and no signal: a signal overtakes what was typed before it, and is
-     * overtaken by what is typed after it.
+     * Makes Ctrl-C an ordinary key instead of a signal while a line is being read. A signal is not ordered with respect
+     * to the input: it can be handled before earlier keys or after later ones.
      */
     private void bindInterrupt(LineReader made) {
         made.getWidgets().put(LineReader.CALLBACK_INIT, () -> {
@@ -185,7 +191,10 @@ public final class Repl {
         bind(made, "kvctl-interrupt", interrupt, KeyMap.ctrl('C'));
     }
 
-    /** Made before JLine can make it, so that others cannot read it. Null if it cannot be: then there is no history. */
+    /**
+     * Returns the history file, creating it with owner-only permissions before JLine can create it readable by others.
+     * Returns null if that fails, in which case the history is not saved.
+     */
     private Path historyFile() {
         Path home = Home.of(shell.console().env());
         Path file = home.resolve("history");
@@ -213,7 +222,8 @@ public final class Repl {
         suggest(settings.isOn("suggest"));
         poll.awaitFirst(FIRST_LOOK_MS);
         banner();
-        // For the whole time: a Ctrl-C that falls between prompt and command must not end the process and its nodes.
+        // The handler stays installed for the whole session, because a Ctrl-C between the prompt and a command must not
+        // terminate the process and its nodes.
         Terminal.SignalHandler before = terminal.handle(Terminal.Signal.INT, signal -> interrupt());
         Object beforeDumb = dumb ? Signals.register("INT", this::raise) : null;
         Attributes attributes = hideControlKeys();
@@ -234,7 +244,8 @@ public final class Repl {
             terminal.handle(Terminal.Signal.INT, before);
             terminal.setAttributes(attributes);
             runner = null;
-            Thread.interrupted(); // end() may have interrupted late; whoever cleans up must not notice.
+            // Clears a late interrupt from requestStop(), so that it does not affect the cleanup code.
+            Thread.interrupted();
             poll.close();
             save();
             if (shell.typedLines() != null) {
@@ -246,7 +257,10 @@ public final class Repl {
         return ExitCode.OK.code();
     }
 
-    /** Else its commands would go elsewhere as soon as another cluster is started. */
+    /**
+     * Binds the session to the cluster that the poller found, unless a cluster is already selected. Otherwise commands
+     * would go to a different cluster as soon as one is started.
+     */
     private void stay() {
         String name = poll.latest().name();
         if (shell.base().cluster() == null && name != null) {
@@ -255,7 +269,10 @@ public final class Repl {
         }
     }
 
-    /** Else a ^C stands in the first line that a command prints at its end. Returns what was before. */
+    /**
+     * Turns off the terminal's echo of control characters, and returns the previous attributes. Otherwise {@code ^C}
+     * would appear in the first line that an interrupted command prints.
+     */
     private Attributes hideControlKeys() {
         Attributes before = terminal.getAttributes();
         Attributes quiet = new Attributes(before);
@@ -264,7 +281,10 @@ public final class Repl {
         return before;
     }
 
-    /** The next command; empty after Ctrl-C; null at the end. */
+    /**
+     * Shows the prompt and reads the next input. Returns an empty string after Ctrl-C, and null at the end of input or
+     * when the REPL is stopped.
+     */
     private String read() {
         try {
             shownPrompt = prompt();
@@ -321,10 +341,11 @@ public final class Repl {
     }
 
     /**
-     * Runs what was entered: a line, or several that were pasted. Of those each is shown before it runs, and behind one
-     * that fails the others don't: whoever pasted them has not seen that.
+     * Runs the entered text, which is one command or several pasted ones. Each pasted command is echoed before it runs.
+     * After a failure the remaining commands are skipped, because the user pasted them without knowing about the
+     * failure.
      *
-     * @return false: the user wants to leave
+     * @return false if the REPL should exit
      */
     boolean runText(String text) {
         List<CommandReader.Command> all = CommandReader.all(text).stream()
@@ -354,7 +375,7 @@ public final class Repl {
                 }
             }
         } catch (Console.Closed e) {
-            return false; // The terminal is gone.
+            return false; // The terminal has been closed.
         } finally {
             shell.at(null);
             busy = false;
@@ -381,10 +402,10 @@ public final class Repl {
     }
 
     /**
-     * Runs one command, and tells who records.
+     * Runs one entered command and notifies the session recorder, if there is one.
      *
-     * @param isPrivate whether the command stays out of a recording
-     * @return its exit code
+     * @param isPrivate whether the command is excluded from the recording
+     * @return the exit code of the command
      */
     private int run(CommandReader.Command typed, boolean isPrivate) {
         String text = meant(typed.text());
@@ -412,12 +433,12 @@ public final class Repl {
         return code;
     }
 
-    /** The line with its command as it is called here. */
+    /** Returns the line with aliases and upper-case command names replaced by the canonical names. */
     String meant(String text) {
         return InputAliases.meant(root, text);
     }
 
-    /** Runs a command with its timing. Returns its exit code. */
+    /** Runs a regular (non-backslash) command, prints its timing if that is enabled, and returns its exit code. */
     int runCommand(String text, Tokenizer.Line line) {
         if (line.state() == Tokenizer.State.BAD) {
             String caret = " ".repeat(Math.max(0, line.problemAt())) + "^";
@@ -429,7 +450,8 @@ public final class Repl {
                                     ? "here\n" + text + "\n" + caret
                                     : null));
         }
-        if (line.state() == Tokenizer.State.OPEN_QUOTE) { // From an editor: the prompt itself would wait for its end.
+        if (line.state() == Tokenizer.State.OPEN_QUOTE) {
+            // Such text can only come from the external editor, because the line reader waits for the closing quote.
             return shell.errors().report(UserException.usage("A quote is opened and never closed.", null));
         }
         shell.takeAnswer();
@@ -450,7 +472,10 @@ public final class Repl {
         return String.format(Locale.ROOT, "%.1f ms%s%s", answer.ms(), shard, index);
     }
 
-    /** The second Ctrl-C of a command also ends what does not look whether it was cancelled. */
+    /**
+     * Handles Ctrl-C by cancelling the running command. A second Ctrl-C also interrupts the thread, which stops
+     * commands that do not check for cancellation.
+     */
     private void interrupt() {
         if (!busy) {
             return;
@@ -463,7 +488,10 @@ public final class Repl {
         }
     }
 
-    /** JLine's dumb terminal hears of no signal by itself, and the real one behind it has shown ^C. */
+    /**
+     * Forwards SIGINT to JLine's dumb terminal, which does not receive signals itself. Starts a new line first, because
+     * the underlying terminal has echoed {@code ^C}.
+     */
     private void raise() {
         terminal.writer().println();
         terminal.flush();
@@ -475,7 +503,9 @@ public final class Repl {
     }
 
     /**
-     * From the poll's thread: news stand above the prompt if it is there, else before the next one; it tells the truth.
+     * Handles the result of a poll, on the polling thread. Notices are printed above the prompt if the REPL is reading
+     * a line, and otherwise before the next prompt. A visible prompt is redrawn to show the current state of the
+     * cluster.
      */
     private void looked(List<String> news) {
         if (ended) {
@@ -497,7 +527,7 @@ public final class Repl {
             try {
                 reader.callWidget(LineReader.REDISPLAY);
             } catch (IllegalStateException e) {
-                // A line has just been entered: the next prompt is a new one anyway.
+                // The user has just entered a line. The next prompt is rendered from scratch anyway.
             }
         }
     }
@@ -516,7 +546,10 @@ public final class Repl {
         }
     }
 
-    /** At most {@value #NOTICES_MOST} in two seconds; how many more there were is said in one line. */
+    /**
+     * Removes and returns the pending notices, rate-limited to {@value #NOTICES_MOST} in two seconds. Excess notices
+     * are dropped, and one additional line reports their number.
+     */
     private List<String> takeNotices() {
         synchronized (waitingNotices) {
             List<String> taken = new ArrayList<>();
@@ -546,7 +579,7 @@ public final class Repl {
         }
     }
 
-    /** Grey suggestions from the history. */
+    /** Enables or disables the grey inline suggestions from the history. Has no effect on a dumb terminal. */
     void suggest(boolean on) {
         if (dumb) {
             return;

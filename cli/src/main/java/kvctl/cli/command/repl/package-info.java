@@ -1,2 +1,5 @@
-/** The prompt on a terminal ({@code repl}): completion, colours, notices, and the commands behind a backslash. */
+/**
+ * The interactive shell ({@code kvctl repl}), with tab completion, syntax highlighting, notices about cluster changes,
+ * session recording and backslash commands.
+ */
 package kvctl.cli.command.repl;
