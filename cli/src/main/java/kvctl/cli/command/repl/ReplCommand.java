@@ -6,6 +6,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 
+/** The {@code repl} command, which opens the interactive shell. Standard input and output must be a terminal. */
 @Command(
         name = "repl",
         header = "Open the prompt, as kvctl without a command does on a terminal.",

@@ -29,8 +29,9 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 
 /**
- * Offers what may stand under the cursor: it walks the command tree to the argument there, and the argument's label
- * says what kind of value it is. Answers within {@value #KEYS_WAIT_MS} ms whatever the cluster does.
+ * Provides tab completion for the REPL. It walks the command tree to the argument under the cursor, and uses that
+ * argument's label (such as {@code KEY} or {@code NODE}) to decide which values to offer. It waits at most
+ * {@value #KEYS_WAIT_MS} ms for the cluster, even if the cluster is unresponsive.
  */
 final class ReplCompleter implements Completer {
     private static final int KEYS_WAIT_MS = 150;
@@ -93,7 +94,7 @@ final class ReplCompleter implements Completer {
                 spec = InputAliases.command(spec.commandLine(), each).getCommandSpec();
             } else if (spec.parser().stopAtPositional()
                     && (positional > 0 || root.getSubcommands().containsKey(each))) {
-                command(words, i, word, candidates); // The command inside of expect.
+                command(words, i, word, candidates); // Completes the nested command of a wrapper such as "expect".
                 return;
             } else {
                 positional++;
@@ -120,7 +121,7 @@ final class ReplCompleter implements Completer {
             spec.positionalParameters().stream()
                     .filter(each -> each.index().contains(at))
                     .filter(each ->
-                            at > 0 || !each.paramLabel().equals("GROUP NODE")) // A new name is nobody's to guess.
+                            at > 0 || !each.paramLabel().equals("GROUP NODE")) // The first argument is the name of a new group, which cannot be completed.
                     .findFirst()
                     .ifPresent(each -> values(each, word, candidates));
         }
@@ -146,7 +147,7 @@ final class ReplCompleter implements Completer {
 
     private void values(ArgSpec argument, String word, List<Candidate> candidates) {
         if (argument.paramLabel().equals("STEP")) {
-            values("KEY", word, candidates); // Beside the words of txn.
+            values("KEY", word, candidates); // A transaction step can contain keys as well as the keywords of "txn".
         }
         if (argument.completionCandidates() == null || argument.type().isEnum()) {
             values(argument.paramLabel(), word, candidates);
@@ -156,7 +157,9 @@ final class ReplCompleter implements Completer {
         }
     }
 
-    /** The values that an argument with this label can take. */
+    /**
+     * Adds completion candidates for an argument with the given parameter label, such as {@code KEY} or {@code NODE}.
+     */
     private void values(String label, String word, List<Candidate> candidates) {
         switch (label) {
             case "KEY", "PREFIX" -> {
@@ -224,9 +227,13 @@ final class ReplCompleter implements Completer {
         }
     }
 
-    /** Of links: nodes, also behind {@code n1>}, {@code n1-} and {@code n1,}. */
+    /**
+     * Adds completion candidates for an endpoint of a network link. Nodes are also offered after a separator, as in
+     * {@code n1>}, {@code n1-} and {@code n1,}.
+     */
     private void ends(String word, List<Candidate> candidates) {
-        String plain = word.replaceAll("(leader|follower)-of", "$1_of"); // That hyphen is no link's.
+        // The hyphen in "leader-of" and "follower-of" does not separate the endpoints of a link.
+        String plain = word.replaceAll("(leader|follower)-of", "$1_of");
         int end = Math.max(plain.lastIndexOf(','), Math.max(plain.lastIndexOf('>'), plain.lastIndexOf('-')));
         String before = word.substring(0, end + 1);
         ClusterView view = poll.latest().view();
@@ -237,7 +244,10 @@ final class ReplCompleter implements Completer {
         }
     }
 
-    /** The leader of a group, or of the group of a key; keys are offered once the word is at them. */
+    /**
+     * Adds the node selectors {@code leader:GROUP} and {@code leader-of:KEY} as completion candidates. Keys are offered
+     * only after {@code leader-of:} has been typed.
+     */
     private void leaders(String before, String word, List<Candidate> candidates) {
         groups().forEach(group ->
                 candidates.add(candidate(before + "leader:" + group, "nodes", "the leader of " + group)));

@@ -11,7 +11,10 @@ import org.jline.utils.AttributedStringBuilder;
 import org.jline.utils.AttributedStyle;
 import picocli.CommandLine;
 
-/** Colours a line while it is typed: known and unknown words, options, quotes, comments. */
+/**
+ * Provides syntax highlighting for the REPL's input line: known and unknown commands, options, quoted strings and
+ * comments.
+ */
 final class ReplHighlighter implements Highlighter {
     private static final AttributedStyle KNOWN = AttributedStyle.DEFAULT.bold();
     private static final AttributedStyle BAD = AttributedStyle.DEFAULT.foreground(AttributedStyle.RED);
@@ -92,7 +95,7 @@ final class ReplHighlighter implements Highlighter {
                 || command.getCommandSpec().optionsMap().containsKey(equals < 0 ? word : word.substring(0, equals));
     }
 
-    /** The word is the value of the option before it. */
+    /** Returns whether the token at {@code index} is the value of the option that precedes it. */
     private static boolean isValueOf(CommandLine command, List<Tokenizer.Token> tokens, int at) {
         var option = at == 0
                 ? null

@@ -10,7 +10,7 @@ import org.jline.reader.EOFError;
 import org.jline.reader.ParsedLine;
 import org.jline.reader.Parser;
 
-/** JLine's view of our own {@link Tokenizer}. */
+/** Adapts kvctl's {@link Tokenizer} to JLine's parser interface, for tab completion and multi-line input. */
 final class ReplParser implements Parser {
     @Override
     public ParsedLine parse(String line, int cursor, ParseContext context) {
@@ -27,13 +27,15 @@ final class ReplParser implements Parser {
         return all.get(all.size() - 1);
     }
 
-    /** Nothing is eaten: a backslash is a character like others. */
+    /** Always returns false, so that JLine treats a backslash as an ordinary character and does not strip it. */
     @Override
     public boolean isEscapeChar(char c) {
         return false;
     }
 
-    /** The words of the command up to the cursor; the one under the cursor is the last, and may be empty. */
+    /**
+     * The tokens of the current command up to the cursor. The last token is the one under the cursor, and may be empty.
+     */
     static final class Line implements CompletingParsedLine {
         private final String line;
         private final int cursor;
@@ -47,7 +49,7 @@ final class ReplParser implements Parser {
             CommandReader.Command typed = last(line.substring(0, cursor));
             int length = typed.text().length();
             List<Tokenizer.Token> tokens =
-                    typed.text().strip().equals("\\") // Not a line that goes on, but a command's beginning.
+                    typed.text().strip().equals("\\") // A lone backslash is the start of a backslash command, not a line continuation.
                             ? List.of(new Tokenizer.Token("\\", length - 1, length, (char) 0))
                             : typed.parsed().tokens();
             Tokenizer.Token end = tokens.isEmpty() ? null : tokens.get(tokens.size() - 1);
@@ -90,12 +92,16 @@ final class ReplParser implements Parser {
             return cursor;
         }
 
-        /** The candidate as it has to be typed here; a prefix of more to come keeps its quote open. */
+        /**
+         * Quotes a completion candidate if it needs quotes or the user has opened one. A partial completion leaves the
+         * quote open.
+         */
         @Override
         public CharSequence escape(CharSequence candidate, boolean complete) {
             String text = candidate.toString();
             if (text.isEmpty() && !complete && last == null) {
-                return text; // JLine deletes as many characters as this has before it shows its menu.
+                // The result must stay empty, because JLine deletes that many characters before it shows its menu.
+                return text;
             }
             String quoted = Words.quoted(text);
             boolean isQuoted = !quoted.equals(text) || last != null && last.quote() != 0;

@@ -3,13 +3,17 @@ package kvctl.cli.command.repl;
 import kvctl.cli.core.output.Color;
 import kvctl.cluster.view.ClusterView;
 
-/** The prompt, from what is known of the cluster; it never asks. */
+/** Renders the REPL's prompt from the latest poll result. It never sends a request to the cluster. */
 final class ReplPrompt {
     private static final long STALE_MS = 3_000;
 
     private ReplPrompt() {}
 
-    /** @param pattern see {@link ReplSettings#PROMPT} */
+    /**
+     * Renders the prompt as plain text. A leading {@code ~} indicates that the poll result is stale.
+     *
+     * @param pattern the prompt template; see {@link ReplSettings#PROMPT}
+     */
     static String text(ClusterPoll.Seen seen, String pattern) {
         ClusterView view = seen.view();
         String name = seen.name();
@@ -34,7 +38,7 @@ final class ReplPrompt {
         return (seen.ageMs() > STALE_MS ? "~" : "") + text;
     }
 
-    /** The same with colours. */
+    /** Renders the prompt with ANSI colours. */
     static String painted(ClusterPoll.Seen seen, String pattern) {
         String text = text(seen, pattern);
         text = text.replace("NO-QUORUM", Color.RED.on("NO-QUORUM"))

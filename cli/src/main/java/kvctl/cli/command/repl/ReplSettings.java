@@ -14,11 +14,11 @@ import kvctl.protocol.Ack;
 import kvctl.text.Durations;
 import kvctl.text.UserException;
 
-/** What {@code \set} shows and changes. */
+/** Holds and validates the settings of a REPL session, which {@code \set} shows and changes. */
 final class ReplSettings {
     static final String PROMPT = "{cluster} {up}/{nodes} s{served}/{shards}{problems}> ";
 
-    /** What the cluster's topology says. */
+    /** The value of the {@code read} and {@code ack} settings that selects the default from the cluster's topology. */
     static final String AS_TOPOLOGY = "default";
 
     private static final Map<String, String> DEFAULTS = new LinkedHashMap<>();
@@ -37,7 +37,12 @@ final class ReplSettings {
 
     private final Map<String, String> values = new LinkedHashMap<>(DEFAULTS);
 
-    /** @param base what the environment and the options of the invocation said */
+    /**
+     * Creates the default settings.
+     *
+     * @param base the settings from the environment and the command line, which supply the initial {@code read} and
+     *     {@code ack} values
+     */
     ReplSettings(Settings base) {
         values.put("read", base.reads() == null ? AS_TOPOLOGY : Consistency.word(base.reads()));
         values.put("ack", base.ack() == null ? AS_TOPOLOGY : Consistency.word(base.ack()));
@@ -55,7 +60,11 @@ final class ReplSettings {
         return values.get(name).equals("on");
     }
 
-    /** @throws UserException if there is no such setting or it cannot have that value */
+    /**
+     * Validates and changes a setting.
+     *
+     * @throws UserException if the setting does not exist or the value is invalid
+     */
     void set(String name, String value) {
         if (!DEFAULTS.containsKey(name)) {
             String near = Words.nearest(name, DEFAULTS.keySet());
@@ -105,7 +114,7 @@ final class ReplSettings {
         throw UserException.usage("'" + word + "' is not a format.", "auto, table, json, ndjson, csv, tsv or raw");
     }
 
-    /** One row per setting: name, value, default. */
+    /** Returns one row per setting, with its name, current value and default value. */
     List<String[]> rows() {
         List<String[]> rows = new ArrayList<>();
         values.forEach((name, value) -> rows.add(new String[] {name, value, DEFAULTS.get(name)}));

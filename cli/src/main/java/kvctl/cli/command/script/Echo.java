@@ -6,6 +6,7 @@ import kvctl.cli.core.shell.Shell;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/** The {@code echo} command, which prints its arguments on one line. */
 @Command(
         name = "echo",
         header = "Print some words.",

@@ -16,6 +16,7 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/** The {@code expect} command, which runs another command and asserts that it succeeds with the given output. */
 @Command(
         name = "expect",
         header = "Run a command and check what it prints.",
@@ -31,7 +32,10 @@ import picocli.CommandLine.Parameters;
             "    expect scan user: --keys-only --no-header user:1"
         })
 public final class Expect implements Callable<Integer> {
-    /** Output beyond the expected length that is kept: enough to detect the difference and to quote it. */
+    /**
+     * The number of bytes captured beyond the length of the expected output. It is enough to detect a difference and to
+     * quote it in the error message.
+     */
     private static final int EXTRA_BYTES = 1024;
 
     private final Shell shell;

@@ -14,6 +14,10 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/**
+ * The {@code expect-error} command, which runs another command and asserts that it fails with one of the given exit
+ * codes.
+ */
 @Command(
         name = "expect-error",
         header = "Run a command that must fail, and check its exit code.",

@@ -28,9 +28,12 @@ import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
 import picocli.CommandLine.ITypeConverter;
 
-/** Runs many command lines in one shell: {@code -e}, {@code -f} and standard input. */
+/**
+ * Runs a sequence of commands in one {@link Shell}. The commands come from {@code -e} options, {@code -f} files or
+ * standard input.
+ */
 public final class Script {
-    /** Exit codes from here on tell of a signal. */
+    /** Exit codes from this value upwards indicate termination by a signal. */
     private static final int SIGNALLED = 128;
 
     private final Shell shell;
@@ -38,10 +41,19 @@ public final class Script {
     private final Manner manner;
     private int firstFailure;
 
-    /** A failure that ends the script, unless it keeps going. */
+    /**
+     * Whether a command has failed in a way that stops the script, unless {@code --keep-going} or {@code --dry-run} is
+     * set.
+     */
     private boolean hasFailed;
 
-    /** How: go on after errors, show the lines, or only check them. */
+    /**
+     * The options that control how a script runs.
+     *
+     * @param keepGoing whether to continue after a command fails
+     * @param echo whether to print each command before running it
+     * @param dryRun whether to only validate the commands, without running them
+     */
     public record Manner(boolean keepGoing, boolean echo, boolean dryRun) {}
 
     public Script(Shell shell, Runner commands, Manner manner) {
@@ -50,11 +62,16 @@ public final class Script {
         this.manner = manner;
     }
 
-    /** An {@code -e} or {@code -f} with its word, and where it stood among all of them. */
+    /**
+     * The value of one {@code -e} or {@code -f} option, with a sequence number that preserves the command-line order
+     * across both options.
+     */
     public record Part(String word, int place) {
         private static final AtomicInteger PLACES = new AtomicInteger();
 
-        /** Counts as it meets them. */
+        /**
+         * A picocli converter that numbers the {@code -e} and {@code -f} values in the order in which they are parsed.
+         */
         public static final class Typed implements ITypeConverter<Part> {
             @Override
             public Part convert(String word) {
@@ -64,7 +81,8 @@ public final class Script {
     }
 
     /**
-     * Runs the commands of {@code -e} and of the files as they were typed; standard input if there are neither.
+     * Runs the {@code -e} commands and the {@code -f} files in command-line order. If there are none, runs the commands
+     * on standard input.
      *
      * @return 0, or the exit code of the first command that failed
      */
@@ -93,10 +111,10 @@ public final class Script {
     }
 
     /**
-     * Runs the commands of a file.
+     * Runs the commands in a script file.
      *
-     * @param file {@code -} is standard input
-     * @return as {@link #runAll}
+     * @param file the path of the file, or {@code -} for standard input
+     * @return 0, or the exit code of the first command that failed
      */
     public int runFile(String file) {
         if (file.equals("-")) {
@@ -106,7 +124,8 @@ public final class Script {
         }
         Path path = Path.of(file);
         try {
-            if (Files.isRegularFile(path)) { // Half a script should not have run when it turns out that it is no text.
+            if (Files.isRegularFile(path)) {
+                // Decodes the whole file first, so that an encoding error is found before any command has run.
                 try (Reader whole = new TextDecoder(Files.newInputStream(path))) {
                     whole.transferTo(Writer.nullWriter());
                 }
@@ -175,7 +194,10 @@ public final class Script {
         }
     }
 
-    /** Flushes before a wait for input, because the writer of the script may be waiting for this output. */
+    /**
+     * Flushes the output before blocking on input, because the process that writes the script may be waiting for that
+     * output.
+     */
     private void flushOutput() {
         try {
             shell.console().flush();

@@ -6,6 +6,7 @@ import kvctl.cli.core.shell.Shell;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/** The {@code sleep} command, which pauses a script or the REPL for a given time. */
 @Command(
         name = "sleep",
         header = "Wait for some time.",

@@ -19,6 +19,7 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/** The {@code wait} command, which polls the cluster until it reaches a given state or the timeout expires. */
 @Command(
         name = "wait",
         header = "Wait until the cluster reaches a state; exit with 10 if that takes longer than --timeout.",
@@ -49,7 +50,7 @@ public final class Wait implements Callable<Integer> {
     @Parameters(paramLabel = "STATE", description = "healthy, migrated, ready:NODE, leader:GROUP or leader-of:KEY.")
     private String state;
 
-    /** The newest map that a look found; null at first. */
+    /** The shard map from the latest poll, or null before the first poll. */
     private ShardMap known;
 
     public Wait(Shell shell) {
@@ -73,7 +74,12 @@ public final class Wait implements Callable<Integer> {
         return 0;
     }
 
-    /** Null: nothing any more. @throws UserException if no waiting helps */
+    /**
+     * Polls the cluster once. Returns the reason why the requested state has not been reached yet, or null if it has
+     * been reached.
+     *
+     * @throws UserException if further waiting cannot help
+     */
     private String missing() {
         try {
             if (state.equals(MIGRATED)) {
@@ -97,13 +103,21 @@ public final class Wait implements Callable<Integer> {
         }
     }
 
-    /** Asks that node alone: the others may be down. */
+    /**
+     * Returns the reason why the named node is not ready, or null if it is ready. Queries only that node, because the
+     * others may be down.
+     */
     private String unready(String name) {
         int nodeId = NodeSelector.named(shell.connection().freshMap(), name).nodeId();
         return ClusterView.unready(shell.connection().ask(client -> client.statusAsync(nodeId)));
     }
 
-    /** @throws UserException if no waiting helps */
+    /**
+     * Fails early if the requested state cannot be reached, because a group has permanently lost its quorum or a node
+     * has lost its data.
+     *
+     * @throws UserException if further waiting cannot help
+     */
     private void refuseToWait(ClusterView view) {
         LostQuorums lost = view.lost();
         boolean isConcerned = state.equals(HEALTHY)
@@ -139,7 +153,10 @@ public final class Wait implements Callable<Integer> {
         }
     }
 
-    /** Asks the controller itself: a node's map may not know of the newest change yet. */
+    /**
+     * Describes the unfinished migrations, or returns null if there are none. Queries the controller directly, because
+     * a node's shard map may not include the latest change yet.
+     */
     private String missingMoves() {
         var reply = shell.connection().configuration(0);
         int left = reply.movesLeft();

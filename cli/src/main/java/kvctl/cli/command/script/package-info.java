@@ -1,2 +1,5 @@
-/** Scripts, and the commands that are made for them: {@code expect expect-error wait sleep echo}. */
+/**
+ * Script execution, and the commands that are intended for scripts: {@code expect}, {@code expect-error}, {@code wait},
+ * {@code sleep} and {@code echo}.
+ */
 package kvctl.cli.command.script;

@@ -1,4 +1,2 @@
-/**
- * {@code top}: the whole cluster on the whole terminal, with keys that break and mend it.
- */
+/** The {@code top} command: a live, full-screen terminal view of the cluster, with keys to inject and remove faults. */
 package kvctl.cli.ui.top;
