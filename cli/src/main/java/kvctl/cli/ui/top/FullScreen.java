@@ -22,8 +22,8 @@ import org.jline.utils.NonBlockingReader;
 import org.jline.utils.ShutdownHooks;
 
 /**
- * The terminal as a whole, for a command that draws on it until it ends. Whatever ends the command, the terminal is then as it
- * was before.
+ * Puts the terminal into raw mode and switches to the alternate screen, for a full-screen command such as {@code top}.
+ * The terminal is restored however the command terminates, including by a signal.
  */
 final class FullScreen implements AutoCloseable {
     private static final String HIDE_CURSOR = "\u001b[?25l";
@@ -31,20 +31,25 @@ final class FullScreen implements AutoCloseable {
     private static final int ESCAPE = 0x1b;
     private static final int CTRL_C = 3;
 
-    /** The bytes of one key come together, also over a slow line. */
+    /**
+     * How long to wait for the next byte of an escape sequence. The bytes of one key press arrive close together, even
+     * over a slow connection.
+     */
     private static final long REST_OF_KEY_MS = 100;
 
     private final Console console;
     private final Terminal terminal;
 
-    /** Null: the terminal is that of the prompt, which goes on. */
+    /**
+     * The terminal modes to restore on close, or null if the terminal belongs to the REPL, which continues to use it.
+     */
     private final TerminalModes modes;
 
     private final Display display;
     private final Attributes before;
     private final byte[] end;
 
-    /** JLine does it after the terminal has been closed. */
+    /** The shutdown hook that restores the terminal. JLine runs it after closing the terminal. */
     private final ShutdownHooks.Task atExit = this::exit;
 
     private Size size = new Size(0, 0);
@@ -62,14 +67,15 @@ final class FullScreen implements AutoCloseable {
         ShutdownHooks.add(atExit);
         this.before = terminal.enterRawMode();
         Attributes raw = terminal.getAttributes();
-        raw.setLocalFlag(Attributes.LocalFlag.ISIG, false); // Ctrl-C is a key like others, and Ctrl-Z none.
+        // Disables signals, so that Ctrl-C is read as an ordinary key and Ctrl-Z does nothing.
+        raw.setLocalFlag(Attributes.LocalFlag.ISIG, false);
         terminal.setAttributes(raw);
         terminal.puts(Capability.enter_ca_mode);
         terminal.writer().write(HIDE_CURSOR);
         terminal.flush();
     }
 
-    /** Null: this terminal can only write one line after the other. */
+    /** Enters full-screen mode. Returns null if the terminal is a dumb terminal, which can only print line by line. */
     static FullScreen open(Console console) {
         if (console.terminal() != null) {
             return isDumb(console.terminal()) ? null : new FullScreen(console, console.terminal(), null);
@@ -91,13 +97,20 @@ final class FullScreen implements AutoCloseable {
         return terminal.getType().startsWith(Terminal.TYPE_DUMB);
     }
 
-    /** What there is room for now: the terminal may have got another size. */
+    /**
+     * Returns the current size of the terminal, which changes when the user resizes the window. Falls back to 80x24 if
+     * the size is unknown.
+     */
     Size size() {
         Size now = terminal.getSize();
         return now.getColumns() > 0 && now.getRows() > 0 ? now : new Size(80, 24);
     }
 
-    /** @param lines at most as many as the size has room for */
+    /**
+     * Replaces the contents of the screen. Lines that are too wide are truncated.
+     *
+     * @param lines the lines to show, at most one per terminal row
+     */
     synchronized void draw(Size now, List<String> lines) {
         if (ended) {
             return;
@@ -107,7 +120,8 @@ final class FullScreen implements AutoCloseable {
             display.resize(now.getRows(), now.getColumns());
             display.clear();
         }
-        List<AttributedString> shown = new ArrayList<>(); // The display changes it later.
+        // The list must be mutable, because JLine's Display modifies it later.
+        List<AttributedString> shown = new ArrayList<>();
         for (String line : lines) {
             AttributedString fitting = AttributedString.fromAnsi(line).columnSubSequence(0, now.getColumns());
             shown.add(AttributedString.join(AttributedString.EMPTY, fitting, AttributedString.NEWLINE));
@@ -116,8 +130,9 @@ final class FullScreen implements AutoCloseable {
     }
 
     /**
-     * The next key: its letter, {@code up}, {@code down}, {@code left}, {@code right}, {@code esc}, {@code ctrl-c}, {@code end}
-     * if the terminal is gone, or nothing if none came in that time.
+     * Reads the next key press. Returns the character typed, or one of {@code up}, {@code down}, {@code left},
+     * {@code right}, {@code esc} and {@code ctrl-c}. Returns {@code end} if the terminal has been closed, and an empty
+     * string if no recognized key arrives within {@code timeoutMs}.
      */
     String key(long waitMs) throws IOException {
         NonBlockingReader keys = terminal.reader();
@@ -135,7 +150,7 @@ final class FullScreen implements AutoCloseable {
             return next < 0 ? "esc" : "";
         }
         int last = keys.read(REST_OF_KEY_MS);
-        while (last >= ' ' && last < '@') { // Numbers, of keys that mean nothing here.
+        while (last >= ' ' && last < '@') { // Skips the numeric parameters in the escape sequences of unsupported keys.
             last = keys.read(REST_OF_KEY_MS);
         }
         return switch (last) {
@@ -147,7 +162,10 @@ final class FullScreen implements AutoCloseable {
         };
     }
 
-    /** Past the terminal's own writer: that is closed when the process is told to end. */
+    /**
+     * Leaves the alternate screen and shows the cursor. Bypasses the terminal's writer, which is already closed when
+     * the JVM is shutting down.
+     */
     private synchronized void showOldScreen() {
         ended = true;
         try {
@@ -155,7 +173,7 @@ final class FullScreen implements AutoCloseable {
             out.write(end);
             out.flush();
         } catch (IOException e) {
-            return; // The terminal is gone.
+            return; // The terminal has been closed, so there is nothing to restore.
         }
     }
 
@@ -169,9 +187,10 @@ final class FullScreen implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        ShutdownHooks.remove(atExit); // Waits for it if it has begun.
-        while (processEnds) { // Who went on here would end the process sooner, and with another exit code than that of
-            // the signal.
+        ShutdownHooks.remove(atExit); // Blocks until the shutdown hook has finished, if it is already running.
+        while (processEnds) {
+            // During JVM shutdown, this thread must not continue: it would exit the process early, with an exit code
+            // other than the signal's.
             LockSupport.park();
         }
         showOldScreen();

@@ -12,7 +12,10 @@ import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.text.UserException;
 
-/** Runs the commands that keys stand for, one after the other, while the screen goes on. */
+/**
+ * Runs the commands triggered by key presses in {@code top}. They run one at a time on a background thread, so that the
+ * screen keeps updating.
+ */
 final class Keystrokes implements AutoCloseable {
     private static final long MOMENT_MS = 300;
     private static final int REMEMBERED = 10;
@@ -26,17 +29,19 @@ final class Keystrokes implements AutoCloseable {
     private volatile Shell running;
 
     /**
-     * What a key did.
+     * The status of a command that was triggered by a key press.
      *
-     * @param command as it is typed in a shell
-     * @param problem why it failed; null: it did not
+     * @param command the command as it would be typed in a shell
+     * @param error the error message, or null if the command has not failed
      */
     record Deed(String command, boolean isDone, String problem) {}
 
     /**
-     * @param outer of the command whose keys these are
-     * @param settings name the cluster
-     * @param kvctl how a command begins that goes to this cluster
+     * Creates a runner for the commands of one cluster.
+     *
+     * @param parentShell the shell in which {@code top} is running
+     * @param settings the settings that select the cluster
+     * @param commandPrefix the start of a shell command that addresses this cluster, such as {@code kvctl -c demo}
      */
     Keystrokes(Shell outer, Runner commands, Settings settings, String kvctl) {
         this.outer = outer;
@@ -70,7 +75,8 @@ final class Keystrokes implements AutoCloseable {
     }
 
     private synchronized void end(Deed begun, Deed done) {
-        int at = deeds.indexOf(begun); // Of several alike the first, for they are run in turn.
+        // If there are several identical commands, the first one has finished, because they run in order.
+        int at = deeds.indexOf(begun);
         if (at >= 0) {
             deeds.set(at, done);
         }
@@ -92,7 +98,9 @@ final class Keystrokes implements AutoCloseable {
         }
     }
 
-    /** What was asked for is done to its end, unless the user has no patience. */
+    /**
+     * Waits for all submitted commands to finish. If the user cancels the wait with Ctrl-C, cancels the commands too.
+     */
     @Override
     public void close() {
         thread.shutdown();

@@ -18,6 +18,10 @@ import kvctl.text.UserException;
 import org.jline.terminal.Size;
 import picocli.CommandLine.Command;
 
+/**
+ * The {@code top} command, which shows a live full-screen view of the cluster and lets the user inject and remove
+ * faults with single keys.
+ */
 @Command(
         name = "top",
         header = "Watch the cluster live on the terminal, with keys to break it.",
@@ -30,16 +34,22 @@ import picocli.CommandLine.Command;
 public final class TopCommand implements Callable<Integer> {
     private static final long REDRAW_MS = 200;
 
-    /** Ten moments came in this time, if all goes well. */
+    /**
+     * The cluster is shown as unresponsive if no snapshot has arrived for this long. Normally ten snapshots arrive in
+     * this time.
+     */
     private static final long LOST_MS = 1_000;
 
     private final Shell shell;
     private final Runner commands;
 
-    /** The last one, and when it came. */
+    /** The latest cluster snapshot and the time at which it was received. */
     private volatile Heard heard;
 
-    /** Id of a node; 0 once that is gone, so that no key hits the one in its place. */
+    /**
+     * The id of the selected node. It is reset to 0 when that node is removed, so that a key press does not affect the
+     * node that takes its place on the screen.
+     */
     private int chosen;
 
     private boolean isInterrupted;
@@ -47,7 +57,11 @@ public final class TopCommand implements Callable<Integer> {
 
     private record Heard(ClusterSnapshot moment, long atNs) {}
 
-    /** @param commands run what the keys ask for */
+    /**
+     * Creates the {@code top} command.
+     *
+     * @param commands runs the commands that are triggered by key presses
+     */
     public TopCommand(Shell shell, Runner commands) {
         this.shell = shell;
         this.commands = commands;
@@ -64,7 +78,7 @@ public final class TopCommand implements Callable<Integer> {
         if (!console.inIsTty() || !console.outIsTty()) {
             throw needsTerminal();
         }
-        shell.connection().freshMap(); // Says what is wrong, if nobody answers.
+        shell.connection().freshMap(); // Fails with a descriptive error if no node responds.
         Target target = shell.connection().target();
         Settings settings = shell.settings().withCluster(target.name()).withFormat(Format.AUTO);
         heard = null;
@@ -84,7 +98,8 @@ public final class TopCommand implements Callable<Integer> {
             }
         }
         if (isInterrupted) {
-            shell.cancel(); // Also the script or the \watch that it may stand in, once what was begun is done.
+            // Ctrl-C also cancels an enclosing script or \watch, but only after the submitted commands have finished.
+            shell.cancel();
         }
         return 0;
     }
@@ -97,14 +112,17 @@ public final class TopCommand implements Callable<Integer> {
         return "kvctl status; kvctl timeline --follow";
     }
 
-    /** How a command begins that goes to the same cluster from another shell. */
+    /**
+     * Returns the start of a command that addresses the same cluster from another shell: {@code kvctl} for the default
+     * cluster, and otherwise {@code kvctl -c NAME}.
+     */
     private static String kvctl(Map<String, String> env, Target target) {
         try {
             if (Target.find(env, Settings.of(env)).name().equals(target.name())) {
                 return "kvctl";
             }
         } catch (UserException e) {
-            // There it has to be named, too.
+            // There is no default cluster, so the command has to name the cluster.
         }
         return "kvctl -c " + Words.quoted(target.name());
     }
@@ -129,7 +147,7 @@ public final class TopCommand implements Callable<Integer> {
         }
     }
 
-    /** Breaks or mends the chosen node. */
+    /** Pauses, resumes, kills, starts or isolates the selected node, depending on the key. */
     private void change(String key, Keystrokes keys, ClusterSnapshot now) {
         if (chosen == 0) {
             return;
@@ -138,12 +156,13 @@ public final class TopCommand implements Callable<Integer> {
         switch (key) {
             case "p" -> keys.run(now.node(chosen).state().equals("paused") ? "resume" : "pause", node);
             case "k" -> keys.run("kill", node);
-            case "s" -> keys.run("start", node, "--wait", "0"); // The screen shows when it is back.
+            // There is no need to wait, because the screen shows when the node is up again.
+            case "s" -> keys.run("start", node, "--wait", "0");
             default -> keys.run("isolate", node);
         }
     }
 
-    /** Place of the chosen node; -1: it is none of them. */
+    /** Returns the index of the selected node in the list, or -1 if it is not in the list. */
     private int at(List<ShardMap.Node> nodes) {
         return nodes.stream().map(ShardMap.Node::nodeId).toList().indexOf(chosen);
     }
@@ -153,7 +172,7 @@ public final class TopCommand implements Callable<Integer> {
         chosen = nodes.get(next).nodeId();
     }
 
-    /** Does what the key asks for. False: to leave. */
+    /** Handles a key press. Returns false if {@code top} should exit. */
     private boolean press(String key, Keystrokes keys, ClusterSnapshot now) {
         switch (key) {
             case "up" -> choose(now.map().nodes(), -1);

@@ -26,11 +26,17 @@ import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Bytes;
 
-/** The screen of {@code top}: groups, nodes, what happened, what was done, keys. The same moment gives the same lines. */
+/**
+ * Renders the screen of {@code top} as lines of text: the groups, the nodes, recent events, recent commands and the key
+ * help. The same input always produces the same lines.
+ */
 public final class TopDrawing {
     private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("HH:mm:ss");
 
-    /** Lines that are there however many groups and nodes there are: title, gaps, head, deeds and keys. */
+    /**
+     * The number of screen lines needed regardless of the number of groups and nodes: the title, empty lines, table
+     * header, recent commands and key help.
+     */
     private static final int FIXED = 9;
 
     private static final int EVENTS_LEAST = 3;
@@ -41,16 +47,16 @@ public final class TopDrawing {
     private static final int FAULTS_LEAST = "cut off".length();
     private static final int GAP = 2;
 
-    /** What says little where there is room for little; {@code timeline} tells it. */
+    /** The kinds of events that {@code top} omits to save space. The {@code timeline} command shows them. */
     private static final Set<String> SMALL_EVENTS = Set.of("votes", "refuses", "follows");
 
     /**
-     * What the user looks at.
+     * The state of the {@code top} user interface, apart from the cluster snapshot.
      *
-     * @param nodeId is chosen
-     * @param firstGroup number of the first one shown, if there is no room for all
-     * @param deeds the last ones last
-     * @param isLost nothing was heard of the cluster for a while
+     * @param selectedNodeId the id of the selected node
+     * @param firstGroup the index of the first group shown, if not all groups fit on the screen
+     * @param recentCommands the commands triggered by key presses, oldest first
+     * @param isStale whether no snapshot of the cluster has been received for a while
      */
     public record Look(int nodeId, int firstGroup, List<Deed> deeds, boolean isLost) {}
 
@@ -81,7 +87,9 @@ public final class TopDrawing {
                 .orElse(0);
     }
 
-    /** The controller last: without it the others go on. */
+    /**
+     * Returns the groups in display order. The controller comes last, because the data groups keep working without it.
+     */
     static List<ShardMap.Group> groups(ShardMap map) {
         List<ShardMap.Group> groups = new ArrayList<>(map.dataGroups());
         groups.add(map.group(ShardMap.CONTROLLER));
@@ -124,7 +132,10 @@ public final class TopDrawing {
         return fitting;
     }
 
-    /** What there is room for from about the first on; a line is left for how many others there are. */
+    /**
+     * Returns the items that fit into the given number of lines, starting as close to index {@code first} as possible.
+     * If not all items fit, one line is reserved for the count of hidden items.
+     */
     private static <T> List<T> window(List<T> all, int first, int lines) {
         if (all.size() <= lines) {
             return all;
@@ -171,7 +182,8 @@ public final class TopDrawing {
         int leader = now.leader(group.groupId());
         int spare = quorum.spare();
         String leads = leader == 0 ? "no leader" : TextWidth.cut(now.map().nodeName(leader), NAME_MOST) + " leads";
-        String unit = now.map().isOfPrograms() ? "commits" : "writes"; // A program may put its reads into the log, too.
+        // An external program may also append reads to its log, so its log entries are not called writes.
+        String unit = now.map().isOfPrograms() ? "commits" : "writes";
         String writes = String.format(Locale.ROOT, "%,9d %s/s", pace.writes(group.groupId()), unit);
         String fate = spare < 0
                 ? "no majority: writes wait"
@@ -232,7 +244,10 @@ public final class TopDrawing {
         }
     }
 
-    /** What a node is to a group, with the term that it is in; empty: nothing, or it does not say. */
+    /**
+     * Formats a node's Raft role and term in a group, or its replication lag if it is behind. Returns an empty string
+     * if the node has no replica of the group or does not report its role.
+     */
     private String role(int nodeId, ShardMap.Group group) {
         Replica replica = now.node(nodeId).replica(group.groupId());
         int leader = now.leader(group.groupId());
@@ -253,7 +268,10 @@ public final class TopDrawing {
         };
     }
 
-    /** Entries that it should have by now and has not, as the leader knows; 0 if that has heard nothing of its log. */
+    /**
+     * Returns the number of committed entries that a follower is missing, according to the leader. Returns 0 if it is
+     * only missing entries that may still be in flight, or if the leader does not know its match index yet.
+     */
     private long missing(int nodeId, int leader, int groupId) {
         Replica led = now.node(leader).replica(groupId);
         return led.peers().stream()
@@ -269,7 +287,10 @@ public final class TopDrawing {
                 + " behind";
     }
 
-    /** Of its links those that are not explained by the other end, which is cut off from all. */
+    /**
+     * Summarizes the faults that affect a node. A cut link is not counted if the node at its other end is completely
+     * isolated, because that node's row already explains it.
+     */
     private String faults(int nodeId) {
         List<String> all = new ArrayList<>();
         long links =
@@ -287,7 +308,7 @@ public final class TopDrawing {
         return String.join(", ", all);
     }
 
-    // --- what happened, and what was done ---
+    // --- events and recent commands ---
 
     private List<String> events(int most) {
         FaultEventDeduplicator faults = new FaultEventDeduplicator();
@@ -302,7 +323,10 @@ public final class TopDrawing {
                 .toList();
     }
 
-    /** A node that was killed and begins to start is down in another way. */
+    /**
+     * Returns whether a state event reports "down" for a node that is already known not to be up, and updates
+     * {@code downNodes}. This happens when a killed node is starting again: its state changes from "killed" to "down".
+     */
     private static boolean isKnown(Happened each, Set<Integer> gone) {
         String state = each.event().text();
         if (state.equals("up") || state.equals("older")) {
@@ -330,7 +354,9 @@ public final class TopDrawing {
                 + console.paint(ink, TextWidth.cut(shown, columns - time.length() - GAP));
     }
 
-    /** The last one, and why it failed, or the one before it. */
+    /**
+     * Renders the most recent command, together with its error if it failed, and otherwise with the command before it.
+     */
     private List<String> deeds() {
         List<String> lines = new ArrayList<>();
         List<Deed> last = look.deeds();

@@ -7,11 +7,14 @@ import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
 
-/** How fast the groups write, by what their leaders have counted in the last two seconds. */
+/**
+ * Computes each group's write rate from its leader's counters over a sliding window of two seconds. It also tracks
+ * recent commit indexes, to tell lagging followers from entries in flight.
+ */
 public final class WriteRates {
     private static final long OVER_MS = 2_000;
 
-    /** Followers get within it what the leader has. */
+    /** The time within which a healthy follower is expected to receive the leader's entries. */
     private static final long ON_ITS_WAY_MS = 300;
 
     private final Map<Integer, ArrayDeque<Count>> counts = new HashMap<>();
@@ -34,7 +37,7 @@ public final class WriteRates {
         }
     }
 
-    /** Writes a second; 0 where nobody leads. */
+    /** Returns a group's writes per second, or 0 if the group has no leader. */
     long writes(int groupId) {
         ArrayDeque<Count> known = counts.getOrDefault(groupId, new ArrayDeque<>());
         long ms =
@@ -42,7 +45,10 @@ public final class WriteRates {
         return ms == 0 ? 0 : (known.getLast().writes() - known.getFirst().writes()) * 1_000 / ms;
     }
 
-    /** The last entry that every follower should have: it was committed a while ago. */
+    /**
+     * Returns the highest log index that every follower should have by now, because it was committed at least
+     * {@link #ON_ITS_WAY_MS} ms ago.
+     */
     long settled(int groupId) {
         ArrayDeque<Count> known = counts.getOrDefault(groupId, new ArrayDeque<>());
         long settled = 0;

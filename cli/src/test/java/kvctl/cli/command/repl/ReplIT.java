@@ -20,8 +20,8 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The shipped command on a real terminal, before a real cluster: keys go in through tmux, and its screen is read back.
- * The steps build on each other, as a person's do.
+ * Tests the REPL of the packaged command on a real terminal, against a real cluster. Keys are sent through tmux, and
+ * the screen is read back. The tests are ordered and build on each other, like the steps of a user's session.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -72,7 +72,7 @@ final class ReplIT {
     void tabCompletesKeysAndNodes() throws Exception {
         clear();
         typed("get us");
-        // The cluster has a moment only to tell keys.
+        // Key completion has a short timeout, so press Tab again until it succeeds.
         Awaitility.await()
                 .atMost(TmuxTerminal.PATIENCE)
                 .pollInterval(Duration.ofSeconds(1))
@@ -90,14 +90,14 @@ final class ReplIT {
                 .pollInterval(Duration.ofSeconds(1))
                 .until(() -> {
                     boolean listed = terminal.screen().contains("(* leads");
-                    if (!listed) { // As long as nodes have not told who does.
+                    if (!listed) { // Retries until the nodes have reported a leader.
                         terminal.key("C-c");
                         terminal.keys("kill n");
                         terminal.key("Tab");
                     }
                     return listed;
                 });
-        terminal.key("C-c"); // Also while the list is shown.
+        terminal.key("C-c"); // Ctrl-C must also work while the completion list is shown.
         terminal.type("echo alone");
         terminal.see("\nalone\n");
     }
@@ -113,9 +113,10 @@ final class ReplIT {
         clear();
         typed("put user:1");
         terminal.key("Up");
+        // An inline suggestion does not move the cursor, so this waits for the history search.
         Awaitility.await()
                 .atMost(TmuxTerminal.PATIENCE)
-                .until(() -> written() > "put user:1".length()); // A suggestion leaves the cursor.
+                .until(() -> written() > "put user:1".length());
         terminal.see("> put user:1 'Anna K'");
         terminal.key("Down");
         Awaitility.await().atMost(TmuxTerminal.PATIENCE).until(() -> written() == "put user:1".length());
@@ -161,7 +162,8 @@ final class ReplIT {
     void deathOfALeaderIsNoticedAndKeysSurvive() throws Exception {
         clear();
         terminal.type("kill leader(g1)");
-        // "-> none" and then a new one, or at once the new one if the election was quick.
+        // The notice is either "-> none" followed by the new leader, or the new leader directly if the election was
+        // fast.
         seeNews("g1: leader n");
         terminal.see(" !1>");
         terminal.type("wait leader(g1)");
@@ -176,7 +178,7 @@ final class ReplIT {
     @Order(7)
     void writeWithoutQuorumSaysThatItsOutcomeIsUnknown() throws Exception {
         clear();
-        terminal.type("\\set notices off"); // The prompt tells the truth without them.
+        terminal.type("\\set notices off"); // The prompt must show the current state even with notices turned off.
         terminal.type("pause n1 n2");
         terminal.see("s0/16 NO-QUORUM>");
         terminal.type("put user:1 lost --timeout 1h");
@@ -188,7 +190,7 @@ final class ReplIT {
                     terminal.key("C-c");
                     return terminal.screen().contains("outcome unknown");
                 });
-        clear(); // Also so that the last Ctrl-C has been taken.
+        clear(); // This also ensures that the last Ctrl-C has been processed.
         terminal.type("resume n1 n2");
         terminal.seeLast(PROMPT);
         terminal.type("\\set notices on");
@@ -204,7 +206,7 @@ final class ReplIT {
                 .isEqualTo("rw-------");
     }
 
-    /** A person waits until there is a new leader, and the script has to. */
+    /** A user waits for a new leader before typing the next command, so the recorded script must wait for it too. */
     @Test
     @Order(9)
     void whatWasRecordedRunsAgain() throws Exception {
@@ -226,7 +228,8 @@ final class ReplIT {
         terminal.type("append rec:1 ', three'");
         terminal.type("start all");
         terminal.seeLast(PROMPT);
-        terminal.type(" wait healthy"); // With the blank it is not recorded; but the next line finds all well.
+        // The leading space excludes this command from the recording, but the next command sees a healthy cluster.
+        terminal.type(" wait healthy");
         terminal.type("expect get rec:1 'one, two, three'");
         terminal.type("delete rec:1");
         terminal.type("record off");
@@ -243,7 +246,8 @@ final class ReplIT {
     }
 
     /**
-     * Such a terminal tells JLine nothing of signals, and a Ctrl-C that nobody takes ends the process and its nodes.
+     * A dumb terminal does not pass signals to JLine, and an unhandled Ctrl-C would terminate the process and its
+     * nodes.
      */
     @Test
     @Order(10)
@@ -254,14 +258,17 @@ final class ReplIT {
         terminal.type("\\watch status");
         terminal.see("Ctrl-C ends it");
         terminal.key("C-c");
-        // What is typed before the prompt is there is shown by the terminal and not behind the prompt.
+        // Waits for the prompt, because text typed earlier is echoed by the terminal and does not appear after the
+        // prompt.
         seeDumbPrompt();
         terminal.type("echo watched");
         terminal.see("\nwatched\n");
         seeDumbPrompt();
         terminal.keys("nonsense");
         terminal.see("nonsense");
-        terminal.key("C-c"); // Here the terminal keeps the line, and the signal comes without it.
+        // On a dumb terminal the operating system buffers the line, so the REPL receives only the signal and not the
+        // text.
+        terminal.key("C-c");
         seeDumbPrompt();
         terminal.type("echo clean");
         terminal.see("\nclean\n");
@@ -272,7 +279,10 @@ final class ReplIT {
         terminal.seeLast(PROMPT);
     }
 
-    /** There it is not drawn again: one that was written while a node was late to answer stays as it is. */
+    /**
+     * Presses Enter until the prompt shows a healthy cluster. A dumb terminal never redraws its prompt, so a prompt
+     * printed while a node was slow to respond would stay unchanged.
+     */
     private void seeDumbPrompt() {
         Awaitility.await()
                 .atMost(TmuxTerminal.PATIENCE)
@@ -296,7 +306,7 @@ final class ReplIT {
             clear();
             terminal.type("put tmp1 x");
             terminal.see("ok  version");
-            terminal.seeLast(PROMPT); // Only there it is told that it is a paste.
+            terminal.seeLast(PROMPT); // Bracketed paste is enabled only while the prompt is shown.
             terminal.paste(String.join(end, "delete tmp1", "get pasted:1", "put text 'one", "two'", "get text", ""));
             terminal.see("...> get text");
             assertThat(terminal.screen()).as("Enter is still to come").doesNotContain("\nDelhi\n");
@@ -336,7 +346,10 @@ final class ReplIT {
         terminal.tmux("kill-server");
     }
 
-    /** What the prompt tells by itself; if no node answered for a moment, it tells that instead. */
+    /**
+     * Waits for a notice from the REPL. Also accepts the reconnection notice, which is printed instead if no node
+     * responded for a moment.
+     */
     private void seeNews(String text) {
         Awaitility.await()
                 .atMost(TmuxTerminal.PATIENCE)
@@ -344,15 +357,15 @@ final class ReplIT {
                         terminal.screen().contains(text) || terminal.screen().contains("connected again: "));
     }
 
-    /** Types behind an empty prompt and waits until all is there. */
+    /** Types text at an empty prompt, without Enter, and waits until all of it is shown. */
     private void typed(String text) throws Exception {
         terminal.keys(text);
         Awaitility.await().atMost(TmuxTerminal.PATIENCE).until(() -> written() == text.length());
     }
 
     /**
-     * Letters between the prompt, which gets longer when a node is late, and the cursor. What is shown as a suggestion
-     * stands behind that.
+     * Returns the number of characters between the prompt and the cursor, which excludes an inline suggestion. The
+     * length of the prompt varies, because it grows when a node is slow to respond.
      */
     private int written() throws Exception {
         String[] seen = terminal.tmux(
@@ -362,14 +375,14 @@ final class ReplIT {
         return Integer.parseInt(seen[0]) - seen[seen.length - 1].indexOf("> ") - "> ".length();
     }
 
-    /** An empty screen with a prompt, so that what is seen next is new. */
+    /** Clears the screen except for the prompt, so that later assertions see only new output. */
     private void clear() throws Exception {
         terminal.key("C-c");
         Awaitility.await()
                 .atMost(TmuxTerminal.PATIENCE)
                 .pollInterval(Duration.ofMillis(300))
                 .until(() -> {
-                    terminal.key("C-l"); // Again, if a notice came after the last one.
+                    terminal.key("C-l"); // Repeated in case a notice was printed after the previous Ctrl-L.
                     return terminal.screen().strip().lines().count() == 1;
                 });
     }
