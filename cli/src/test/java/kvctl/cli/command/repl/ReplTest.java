@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The REPL on a terminal that can do nothing, in memory; a real one is driven by {@code ReplIT}. */
+/** Tests the REPL on an in-memory dumb terminal. {@code ReplIT} tests it on a real terminal. */
 final class ReplTest {
     private final FakeNode node = new FakeNode();
     private final ByteArrayOutputStream screen = new ByteArrayOutputStream();
@@ -76,7 +76,7 @@ final class ReplTest {
         assertThat(type("put a 'one", "two'", "get a -o raw", "exit")).contains("one\ntwo\n");
     }
 
-    /** As one command, "delete a, get b" would delete three keys. */
+    /** If the pasted lines "delete a" and "get b" were parsed as one command, it would delete three keys. */
     @Test
     void linesThatAreEnteredAtOnceRunOneAfterTheOther() throws IOException {
         type("put a 1", "put b 2", "put get 3");
@@ -295,7 +295,10 @@ final class ReplTest {
                 .isEqualTo("rw-------");
     }
 
-    /** Else the next write goes elsewhere when somebody starts another cluster in another terminal. */
+    /**
+     * If the REPL did not stay bound to its cluster, starting another cluster in another terminal would redirect the
+     * next write.
+     */
     @Test
     void aPromptStaysWithItsCluster() throws IOException {
         Path lab = Files.createDirectories(home.resolve("clusters/lab"));
@@ -355,7 +358,7 @@ final class ReplTest {
         Settings nobody = Settings.of(Map.of("KVCTL_CLUSTER", "127.0.0.1:1"));
         try (ClusterPoll poll = new ClusterPoll(Map.of("KVCTL_HOME", home.toString()), nobody, news -> {})) {
             Awaitility.await().until(() -> poll.latest().name() != null);
-            poll.follow(to(node)); // looks there at its next turn
+            poll.follow(to(node)); // Takes effect at the next poll.
             poll.awaitFirst(5_000);
             assertThat(poll.latest().view()).isNotNull();
         }
@@ -415,7 +418,10 @@ final class ReplTest {
         }
     }
 
-    /** The cluster has a moment only to tell them: on a busy machine one types Tab again. */
+    /**
+     * Key completion has a short timeout, so the assertions are retried, just as a user on a busy machine would press
+     * Tab again.
+     */
     @Test
     void completionKnowsKeys() {
         new TestRun("put user:1 x", "put 'user 2' y");
@@ -525,13 +531,18 @@ final class ReplTest {
         return candidates.stream().map(Candidate::value).toList();
     }
 
-    /** Types lines, and returns what the screen shows then, prompts, results and errors in their order. */
+    /**
+     * Types the lines into a new REPL and returns the screen output, with prompts, results and errors in the order
+     * printed.
+     */
     private String type(String... lines) throws IOException {
         return prompt(
                 String.join("\n", lines) + "\n", repl -> assertThat(repl.loop()).isZero());
     }
 
-    /** Enters a text as if it stood whole in the line. */
+    /**
+     * Submits the text to a new REPL as a single input, like a paste followed by Enter, and returns the screen output.
+     */
     private String enter(String text) throws IOException {
         screen.reset();
         return prompt("", repl -> repl.runText(text));
@@ -565,7 +576,7 @@ final class ReplTest {
         assertThat(Recorder.purgesWhatIsThere("put", "cluster")).isFalse();
     }
 
-    /** Nobody is there to say yes when a script runs. */
+    /** A replayed script cannot answer a confirmation prompt, so the recorded command must include {@code --yes}. */
     @Test
     void whatWasAnsweredStandsInARecordedLine() {
         Map.of(

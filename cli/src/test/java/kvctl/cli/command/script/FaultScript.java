@@ -8,17 +8,18 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** A script of {@code examples/faults}. */
+/** One of the example fault-injection scripts in {@code examples/faults}. */
 public record FaultScript(Path file) {
     public static final Path FOLDER = Path.of("../examples/faults").toAbsolutePath();
 
     /**
-     * Virtual time has no files to damage, no {@code check} that runs beside the script, and no limit to the work of a node.
+     * The scripts that need real node processes. The simulator has no files to corrupt, cannot run {@code check}
+     * concurrently with a script, and does not limit a node's throughput.
      */
     private static final Set<String> OF_PROCESSES =
             Set.of("damaged-disk.kv", "wiped-disk.kv", "lease.kv", "rolling-restart.kv", "overload.kv");
 
-    /** Nothing else shows their rows of the fault matrix on processes. */
+    /** The scripts that are the only test with real processes for their row of the fault matrix. */
     private static final Set<String> ALONE_IN_THEIR_ROW = Set.of(
             "bridge.kv",
             "failing-disk.kv",
@@ -41,7 +42,10 @@ public record FaultScript(Path file) {
         }
     }
 
-    /** The others meet processes in long rounds. */
+    /**
+     * Returns whether this script runs against real node processes in every build. The other scripts do so only in long
+     * test runs.
+     */
     public boolean meetsProcessesInEveryBuild() {
         return needsProcesses() || ALONE_IN_THEIR_ROW.contains(toString());
     }

@@ -20,6 +20,7 @@ import kvctl.cli.core.output.Console;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 
+/** Tests running commands from {@code -e}, {@code -f} and standard input against a fake node. */
 final class ScriptTest extends AtFakeNode {
 
     @Test
@@ -256,7 +257,7 @@ final class ScriptTest extends AtFakeNode {
         }
     }
 
-    /** A guess would make another key of it. */
+    /** A script that is not valid UTF-8 is rejected, because guessing its encoding could write to a different key. */
     @Test
     void ofAScriptInACodePageNothingIsRun() throws IOException {
         Path file = dir.resolve("latin.kv");
@@ -311,7 +312,7 @@ final class ScriptTest extends AtFakeNode {
         assertThat(kv.out()).isEqualTo("ok  version 1\nok  version 2\nx\nok  version 3\nok  there was no such key\n");
     }
 
-    /** Whoever writes the lines may wait for what becomes of each. */
+    /** The process that writes the commands to the pipe may wait for each result before sending the next command. */
     @Test
     void aWriteFromAPipeIsToldBeforeTheNextLineIsThere() throws Exception {
         kv.env.put("NO_COLOR", "1");

@@ -16,8 +16,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * The scripts of {@code examples/faults} on virtual time, with the real commands and the nodes' real faults.
- * -Dkvctl.seeds=N takes the first N seeds, -Dkvctl.seed=N only that one.
+ * Runs the scripts in {@code examples/faults} on a simulated cluster in virtual time, using the real commands and the
+ * nodes' real fault injection. {@code -Dkvctl.seeds=N} runs the first N seeds, and {@code -Dkvctl.seed=N} runs only
+ * seed N.
  */
 final class SimulatedScriptsTest {
     private static final SeedRange SEEDS = SeedRange.asked(System.getProperties(), 3);
@@ -42,7 +43,7 @@ final class SimulatedScriptsTest {
         assertThat(run(script, 7)).isEqualTo(run(script, 7)).isNotEqualTo(run(script, 8));
     }
 
-    /** A script that passes says little unless its faults do something. */
+    /** Verifies that each fault has an effect in the simulation. Otherwise a passing script would prove little. */
     @ParameterizedTest
     @CsvSource({
         "cut all",
@@ -102,7 +103,11 @@ final class SimulatedScriptsTest {
                 """, 1);
     }
 
-    /** @return what happened, for who compares two runs */
+    /**
+     * Runs a script on a new simulated cluster, and asserts that every command succeeds and no fault is left active.
+     *
+     * @return a hash of the simulation's history, for comparing two runs
+     */
     private static long run(String script, long seed) {
         try (SimulatedShell kvctl = new SimulatedShell(seed, 3, home)) {
             for (CommandReader.Command command : CommandReader.all(script)) {

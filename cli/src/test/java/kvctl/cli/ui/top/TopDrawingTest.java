@@ -23,7 +23,7 @@ import kvctl.protocol.NodeSight.Replica;
 import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.Test;
 
-/** What {@code top} shows of a moment. */
+/** Tests how {@code top} renders a cluster snapshot. */
 class TopDrawingTest {
     private static final long NOON_MS = LocalDate.now()
             .atTime(LocalTime.NOON)
@@ -39,7 +39,7 @@ class TopDrawingTest {
     private ShardMap map = map(List.of("delhi", "mumbai", "chennai"), 1);
     private boolean isLost;
 
-    /** All groups, and the controller, on the first three nodes. */
+    /** Creates a shard map in which all data groups and the controller are placed on the first three nodes. */
     private static ShardMap map(List<String> names, int groups) {
         List<ShardMap.Node> nodes = new ArrayList<>();
         names.forEach(name -> nodes.add(new ShardMap.Node(nodes.size() + 1, name, "127.0.0.1", 7101)));
@@ -80,7 +80,7 @@ class TopDrawingTest {
         past.add(new Happened(nodeId, new Event(number, atMs, kind, groupId, 4, 0, 640, text)));
     }
 
-    /** Leaders of both groups that hear everybody. */
+    /** Sets up a healthy cluster in which node 1 leads both groups and is in contact with all followers. */
     private void isSound(long atMs, long committed, long matched) {
         Peer second = new Peer(2, committed, committed + 1, true);
         Peer third = new Peer(3, matched, matched + 1, true);

@@ -20,7 +20,10 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The shipped {@code top} on a real terminal of the usual size, before a real cluster that its keys break and mend. */
+/**
+ * Tests the packaged {@code top} command on a real 80x24 terminal, against a real cluster in which key presses inject
+ * and remove faults.
+ */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 final class TopIT {
@@ -42,7 +45,7 @@ final class TopIT {
     @AfterAll
     void stopCluster() throws Exception {
         if (terminal != null) {
-            terminal.key("C-c"); // Of a test that failed.
+            terminal.key("C-c"); // Quits top in case a failed test left it running.
             terminal.type("clear; " + KVCTL + " cluster down; echo down $?");
             terminal.see("\ndown 0\n");
             terminal.tmux("kill-server");
@@ -144,7 +147,7 @@ final class TopIT {
         terminal.see("shell>");
     }
 
-    /** A newer one than this machine, which doesn't know its own size, as at a serial line. */
+    /** Uses a terminal type that is unknown to this machine and that reports no size, as on a serial line. */
     @Test
     @Order(8)
     void aTerminalThatNobodyHasHeardOfHasAllKeys() throws Exception {
@@ -154,7 +157,7 @@ final class TopIT {
         terminal.see("\n24 80\n");
     }
 
-    /** First not in the folder for temporary files, then not in the user's either. */
+    /** Mounts first the temporary directory and then the user's kvctl directory with {@code noexec}. */
     @Test
     @Order(9)
     void theTerminalHasAllKeysWhereNoFileMayBeExecuted() throws Exception {
@@ -167,7 +170,7 @@ final class TopIT {
         promptWithKeys(command.formatted(home));
     }
 
-    /** The data of a node is deleted only when a person has said so. */
+    /** A node's data must be deleted only after the user has confirmed it. */
     @Test
     @Order(10)
     void replacingANodeAsksFirst() throws Exception {
@@ -194,7 +197,10 @@ final class TopIT {
         terminal.seeLast("shell>");
     }
 
-    /** With something on the screen that has to be there again. */
+    /**
+     * Runs a full-screen command, after printing a marker and saving the terminal modes so that the test can verify
+     * that both are restored.
+     */
     private void open(String command) throws Exception {
         terminal.type("clear; stty -a > " + home + "/modes; echo was here; " + command
                 + "; echo code $?; stty -a | cmp - " + home + "/modes && echo same modes");
