@@ -7,13 +7,14 @@ import java.util.ArrayList;
 import java.util.List;
 import kvctl.text.Bytes;
 
-/** The words of the command line as the user gave them. */
+/** Recovers the command-line arguments exactly as the user passed them, regardless of the locale. */
 final class Arguments {
     private Arguments() {}
 
     /**
-     * Java reads the words in the charset of the locale, and loses what that cannot say: under {@code LANG=C} every
-     * letter outside of ASCII. The kernel still has the bytes.
+     * Returns the original command-line arguments. The JVM decodes arguments in the locale's charset and loses any
+     * character that the charset cannot represent, which under {@code LANG=C} is every non-ASCII character. If that may
+     * have happened, the raw bytes are read from {@code /proc/self/cmdline}, where available.
      */
     static String[] exact(String[] args) {
         String charset = System.getProperty("sun.jnu.encoding", "UTF-8");
@@ -33,7 +34,7 @@ final class Arguments {
         }
     }
 
-    /** Splits at zero bytes; each word ends with one. */
+    /** Splits the contents of {@code /proc/self/cmdline} into arguments, each of which is terminated by a NUL byte. */
     static List<String> split(byte[] commandLine) {
         List<String> words = new ArrayList<>();
         int start = 0;

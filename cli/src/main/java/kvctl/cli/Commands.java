@@ -27,17 +27,21 @@ import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 
 /**
- * How the commands of the {@link CommandTable} are made and run. A command's class is loaded when the command is asked for and not
- * before, so that one does not pay for the rest.
+ * Builds the picocli command tree from the {@link CommandTable} and dispatches command lines to it. Command classes are
+ * loaded lazily, so running one command does not pay the startup cost of all the others.
  */
 public final class Commands implements Runner {
     private final Shell shell;
     private final Map<String, CommandLine> trees = new HashMap<>();
 
-    /** What nemeses have broken since these commands began. */
+    /** The faults that nemesis (random fault injection) runs have injected since this dispatcher was created. */
     private final FaultLog troubles = new FaultLog();
 
-    /** @param shell what the commands share */
+    /**
+     * Creates a dispatcher for the given session.
+     *
+     * @param shell the streams, settings and connection that all commands share
+     */
     public Commands(Shell shell) {
         this.shell = shell;
     }
@@ -52,7 +56,11 @@ public final class Commands implements Runner {
         return tree.execute(HomeFolder.inWords(shell, tree.getCommandSpec(), words));
     }
 
-    /** Runs the words of a shell. One with a long dash where an option has a short one is refused; behind {@code --} it is text. */
+    /**
+     * Runs the command line that the process received from the operating system's shell. An option that was typed with
+     * a typographic dash (such as an em dash) instead of a hyphen is rejected. After {@code --}, such an argument is
+     * ordinary text.
+     */
     int runArguments(String... words) {
         for (String word : words) {
             String problem = word.equals("--") ? "" : Tokenizer.oddOption(word);
@@ -65,7 +73,10 @@ public final class Commands implements Runner {
         return run(words);
     }
 
-    /** A key or a value may begin with any dash. */
+    /**
+     * Returns whether the argument, without its leading dashes, names an option of the command. Other arguments are
+     * accepted, because a key or value may begin with any kind of dash.
+     */
     private boolean namesOption(String word, String... words) {
         CommandLine command = started(words);
         for (String each : words) {
@@ -78,9 +89,9 @@ public final class Commands implements Runner {
     private int refuse(String word, String problem, String... words) {
         CommandLine tree = started(words);
         try {
-            tree.parseArgs(words); // So that -o json holds for this error, too.
+            tree.parseArgs(words); // Parse the global options so that -o json also applies to this error.
         } catch (CommandLine.ParameterException e) {
-            // The dash comes first.
+            // Ignore other parse errors: the typographic dash is the error to report first.
         }
         CommandLine command = tree.getSubcommands().getOrDefault(String.valueOf(nameIn(words)), tree);
         UsageErrors errors = new UsageErrors(shell);
@@ -104,7 +115,8 @@ public final class Commands implements Runner {
         Settings outer = shell.settings();
         Settings base = shell.base();
         String name = nameIn(words);
-        // The tree at hand knows what was started before; but a command that runs can't begin again inside of itself.
+        // Prefer the cached command tree, which holds the state of earlier commands. A running command is not
+        // reentrant, however, so build a new tree if the nested command might be the same as the outer one.
         boolean mayBeOuter = name == null || runsAnother(name);
         CommandLine tree = mayBeOuter ? tree(name) : started(words);
         shell.base(outer);
@@ -112,7 +124,7 @@ public final class Commands implements Runner {
             return execute(tree, words);
         } finally {
             shell.base(base);
-            shell.apply(outer); // The outer command goes on, and may run another one.
+            shell.apply(outer); // Restore the settings: the outer command continues and may run another nested command.
         }
     }
 
@@ -146,13 +158,16 @@ public final class Commands implements Runner {
         return new Commands(other);
     }
 
-    /** The command tree, with only the branch that these words need if that is clear from the words. */
+    /**
+     * Returns the cached command tree for a command line. If the arguments clearly identify one command, the tree
+     * contains only that command's branch.
+     */
     private CommandLine started(String... words) {
         String name = nameIn(words);
         return trees.computeIfAbsent(name == null ? "" : name, each -> tree(name));
     }
 
-    /** A new command with all below it. */
+    /** Creates the picocli command for a row of the command table, including all its subcommands. */
     private CommandLine create(CommandTable.Row row, Object above) {
         Object own = object(row, above);
         CommandLine command = new CommandLine(own);
@@ -160,7 +175,7 @@ public final class Commands implements Runner {
         return command;
     }
 
-    /** A new object of the command's class, whose constructor is given what it asks for. */
+    /** Instantiates a command's class by reflection, injecting each constructor argument according to its type. */
     private Object object(CommandTable.Row row, Object above) {
         try {
             Constructor<?> constructor =
@@ -185,10 +200,14 @@ public final class Commands implements Runner {
         } else if (type == CommandTable.Row.class) {
             return row;
         }
-        return above; // It is an inner class of that.
+        // The command is an inner class of its parent command, so this parameter is the enclosing instance.
+        return above;
     }
 
-    /** The command that these words run, or null if only a parser with the whole tree can tell. */
+    /**
+     * Returns the name of the top-level command that the arguments invoke, or null if finding it requires parsing with
+     * the full command tree.
+     */
     static String nameIn(String... words) {
         if (words.length == 1 && (words[0].equals("--help") || words[0].equals("-h"))) {
             return "help";
@@ -207,7 +226,10 @@ public final class Commands implements Runner {
         return null;
     }
 
-    /** The tree with one command, or with all if {@code only} is null. */
+    /**
+     * Builds a command tree that contains only the named top-level command, or all commands if {@code commandName} is
+     * null.
+     */
     private CommandLine tree(String only) {
         CommandLine root = new CommandLine(new Kvctl(shell, this));
         if (only != null) {
@@ -223,13 +245,15 @@ public final class Commands implements Runner {
                 .setParameterExceptionHandler(errors)
                 .setExecutionExceptionHandler(errors)
                 .setExecutionStrategy(new Run(shell));
-        root.getCommandSpec().parser().allowSubcommandsAsOptionParameters(true); // -e status
+        // Allow an option's value to be a command name, as in "-e status".
+        root.getCommandSpec().parser().allowSubcommandsAsOptionParameters(true);
         return root;
     }
 
     private void add(CommandLine root, String name) {
         CommandLine command = create(CommandTable.of(name), null);
-        command.setStopAtPositional(runsAnother(name)); // That has its own options.
+        // Leave the remaining options unparsed, because they belong to the nested command.
+        command.setStopAtPositional(runsAnother(name));
         root.addSubcommand(name, command);
     }
 
@@ -237,7 +261,10 @@ public final class Commands implements Runner {
         return name.startsWith("expect");
     }
 
-    /** Applies the global options, answers --help, and runs the command. */
+    /**
+     * The picocli execution strategy: applies the global options, handles {@code --help}, validates the command line
+     * and runs the command.
+     */
     private record Run(Shell shell) implements CommandLine.IExecutionStrategy {
         @Override
         public int execute(CommandLine.ParseResult result) {
@@ -283,8 +310,9 @@ public final class Commands implements Runner {
         }
 
         /**
-         * A word that begins with {@code -} and is no option is a mistake more often than a value. Picocli takes it for
-         * a value if it looks different enough from the options; that would be a rule that nobody can remember.
+         * Rejects a positional argument that begins with {@code -} and precedes {@code --}, because it is more often a
+         * mistyped option than a value. By default, picocli accepts it as a value if it looks different enough from the
+         * known options, a rule that users cannot predict.
          */
         private static void refuseDashes(List<String> words, CommandLine.ParseResult command) {
             if (command.commandSpec().parser().stopAtPositional()) {
@@ -305,7 +333,9 @@ public final class Commands implements Runner {
             }
         }
 
-        /** A negative number where {@code incr} or {@code txn} takes one. */
+        /**
+         * Returns whether the value is a negative number in a position where {@code incr} or {@code txn} accepts one.
+         */
         private static boolean isNumber(CommandLine.Model.PositionalParamSpec positional, String value) {
             return List.of("N", "STEP").contains(positional.paramLabel()) && value.matches("-[0-9]+");
         }

@@ -16,6 +16,9 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Parameters;
 
+/**
+ * The {@code completion} command, which generates a tab-completion script for bash, zsh or fish from the command tree.
+ */
 @Command(
         name = "completion",
         header = "Print a completion script for a shell.",
@@ -70,7 +73,10 @@ final class Completion implements Callable<Integer> {
         return names;
     }
 
-    /** The words that a command's arguments can be, where they are known beforehand. */
+    /**
+     * Returns the completion candidates of a command's positional parameters, for those that have a fixed set of
+     * values.
+     */
     private static List<String> values(CommandSpec spec) {
         List<String> values = new ArrayList<>();
         spec.positionalParameters().stream()
@@ -85,12 +91,12 @@ final class Completion implements Callable<Integer> {
                         .anyMatch(each -> each.paramLabel().equals("NAME"));
     }
 
-    /** All options that take a value. */
+    /** Returns a shell {@code case} pattern that matches every option that takes a value. */
     private static String valued(TreeMap<String, CommandSpec> commands) {
         return options(commands, option -> option.arity().max() > 0);
     }
 
-    /** All options that take a file or a folder. */
+    /** Returns a shell {@code case} pattern that matches every option that takes a file or directory. */
     private static String files(TreeMap<String, CommandSpec> commands) {
         return options(commands, Completion::isFile);
     }
@@ -108,7 +114,10 @@ final class Completion implements Callable<Integer> {
         return String.join("|", names);
     }
 
-    /** All commands that take a file without an option. */
+    /**
+     * Returns a shell {@code case} pattern that matches every command that takes a file or directory as a positional
+     * argument.
+     */
     private static String takingFiles(TreeMap<String, CommandSpec> commands) {
         TreeSet<String> names = new TreeSet<>();
         commands.forEach((path, spec) -> {
@@ -119,7 +128,9 @@ final class Completion implements Callable<Integer> {
         return String.join("|", names);
     }
 
-    /** One case per command: its subcommands, known words and options. */
+    /**
+     * Generates one bash {@code case} branch per command, listing its subcommands, fixed argument values and options.
+     */
     private static String cases(TreeMap<String, CommandSpec> commands) {
         StringBuilder cases = new StringBuilder();
         commands.forEach((path, spec) -> cases.append("    '")
@@ -137,7 +148,10 @@ final class Completion implements Callable<Integer> {
         return cases.toString();
     }
 
-    /** Offers files where nothing else fits. */
+    /**
+     * Generates the bash completion script. For commands that take a file, it falls back to file names when no other
+     * candidate matches.
+     */
     private static String bash(TreeMap<String, CommandSpec> commands) {
         return """
                 # kvctl completion; load it by: source <(kvctl completion bash)

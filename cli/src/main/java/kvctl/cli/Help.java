@@ -14,6 +14,10 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/**
+ * The {@code help} command, which shows the overview, or help for a command, a command group, the exit codes or a
+ * glossary term.
+ */
 @Command(
         name = "help",
         header = "Explain a command, or show what there is.",

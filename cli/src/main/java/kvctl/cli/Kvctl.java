@@ -20,7 +20,10 @@ import picocli.CommandLine.ScopeType;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.TypeConversionException;
 
-/** The root of the command tree: the global options, and what happens when there is no command. */
+/**
+ * The root of the picocli command tree. It declares the global options and, when no subcommand is given, starts the
+ * REPL or runs a script.
+ */
 @Command(
         name = "kvctl",
         header = Overview.WHAT,
@@ -152,7 +155,10 @@ final class Kvctl implements Callable<Integer> {
         this.commands = commands;
     }
 
-    /** The settings for the command that was just parsed. */
+    /**
+     * Returns the settings for the command that was just parsed: {@code base}, overridden by the global options on the
+     * command line.
+     */
     Settings over(Settings base) {
         Settings.Access access = new Settings.Access(
                 tokenFile != null ? tokenFile : base.access().tokenFile(),
@@ -179,7 +185,10 @@ final class Kvctl implements Callable<Integer> {
         return help;
     }
 
-    /** Options that make sense only where no command stands beside them. */
+    /**
+     * Returns whether an option was given that cannot be combined with a subcommand, that is, a script option or
+     * {@code --version}.
+     */
     boolean isScript() {
         return lines != null || files != null || keepGoing || echo || dryRun || version;
     }
@@ -194,7 +203,8 @@ final class Kvctl implements Callable<Integer> {
                     "-c takes the name of a cluster, here '" + cluster + "', and no command follows.",
                     "kvctl -c NAME " + cluster);
         }
-        shell.base(shell.settings()); // What is said here holds for each command of the script.
+        // The global options given here apply to every command of the script or REPL session.
+        shell.base(shell.settings());
         boolean script = lines != null || files != null || keepGoing || echo || dryRun;
         if (!script && shell.console().inIsTty() && shell.console().outIsTty()) {
             return Repl.run(shell, commands);
@@ -203,7 +213,7 @@ final class Kvctl implements Callable<Integer> {
                 .runAll(lines == null ? List.of() : lines, files == null ? List.of() : files);
     }
 
-    /** The three words of {@code --color}. */
+    /** Validates the value of {@code --color}, which must be {@code auto}, {@code always} or {@code never}. */
     static final class ColorWords implements ITypeConverter<String> {
         @Override
         public String convert(String text) {

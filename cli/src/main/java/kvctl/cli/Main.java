@@ -25,11 +25,14 @@ public final class Main {
             Runtime.getRuntime().halt(ExitCode.CONFIG.code());
         }
         int code = run(Console.system(), Arguments.exact(args));
-        // No need to wait for helper threads: whatever has to end in order has ended.
+        // Halt without waiting for background threads: everything that needs an orderly shutdown is already closed.
         Runtime.getRuntime().halt(code);
     }
 
-    /** Runs one command line on these streams; what {@code main} does, without ending the process. */
+    /**
+     * Runs one command line on the given console and returns its exit code. Unlike {@code main}, this does not
+     * terminate the process.
+     */
     public static int run(Console console, String... args) {
         try {
             Settings settings;
@@ -53,18 +56,20 @@ public final class Main {
                 return run(shell, plain);
             }
         } catch (Console.Closed e) {
-            return ExitCode.OK.code(); // scan | head: who reads no further has what he wants.
-        } catch (UserException e) { // The last of the output could not be written.
+            // A broken pipe, as in "scan | head", is not an error: the reader already has all the output that it wants.
+            return ExitCode.OK.code();
+        } catch (UserException e) { // Flushing the remaining output failed.
             console.note(e.getMessage());
             return e.code().code();
         }
     }
 
     /**
-     * The short way for what is typed most: a data verb with words only. It leads to the same commands as the parser
-     * does, which would take longer than the cluster.
+     * Parses the most common command lines, which are data commands without options, and bypasses picocli. This fast
+     * path runs the same command classes as the full parser, whose startup would take longer than the request to the
+     * cluster.
      *
-     * @return null if the parser has to look at it
+     * @return the command to run, or null if the command line needs the full parser
      */
     private static Callable<Integer> plain(Shell shell, String[] args) {
         for (String word : args) {
@@ -83,8 +88,8 @@ public final class Main {
     }
 
     /**
-     * Which selector there is, Java would find out by a search of the whole jar for others, and that takes longer than
-     * the request.
+     * Selects the epoll NIO selector provider explicitly. Otherwise the JVM scans the whole jar for other providers,
+     * which takes longer than the request itself.
      */
     private static void nameSelector() {
         String usual = "sun.nio.ch.EPollSelectorProvider";
@@ -92,7 +97,7 @@ public final class Main {
             Class.forName(usual, false, null);
             System.setProperty("java.nio.channels.spi.SelectorProvider", usual);
         } catch (ClassNotFoundException e) {
-            return; // Not Linux: it takes its time.
+            return; // Epoll exists only on Linux. Elsewhere, accept the slower default lookup.
         }
     }
 
@@ -104,7 +109,10 @@ public final class Main {
         }
     }
 
-    /** Ctrl-C while a write is under way: the user should know that it may have happened. */
+    /**
+     * A shutdown hook that warns the user, if Ctrl-C or another signal interrupts an in-flight write, that the write
+     * may still be applied.
+     */
     private static final class Exit extends Thread {
         private final Shell shell;
 

@@ -13,11 +13,14 @@ import kvctl.cli.core.syntax.Words;
 import picocli.CommandLine.Model.CommandSpec;
 
 /**
- * What somebody meant who typed a command or an option that there is not. What only reads is offered for each word near
- * it, what changes or breaks something only for a slip in its own name.
+ * Suggests corrections for an unknown command or option. A read-only command is suggested for any similar input. A
+ * command or option that modifies data or injects a fault is suggested only for a single typo in its own name.
  */
 final class Suggestions {
-    /** Words of other tools that have no match here, or several. */
+    /**
+     * Command names from other tools that have no kvctl equivalent, or more than one. They never get a spelling
+     * suggestion.
+     */
     private static final List<String> NOTHING_HERE =
             List.of("clear", "head", "heap", "lease", "mode", "more", "parse", "snapshot", "step");
 
@@ -29,7 +32,10 @@ final class Suggestions {
 
     private Suggestions() {}
 
-    /** {@code " Did you mean 'x'?"}, or nothing. */
+    /**
+     * Returns {@code " Did you mean 'x'?"} for an unknown command, or an empty string if there is no suitable
+     * suggestion.
+     */
     static String command(Shell shell, CommandSpec below, String word) {
         String typed = narrow(word).toLowerCase(Locale.ROOT).replaceFirst("^[$%>#*\u2022]+", "");
         boolean isRoot = below.parent() == null;
@@ -60,12 +66,15 @@ final class Suggestions {
         return row != null && row.effect() == CommandTable.Effect.READS;
     }
 
-    /** {@code " Did you mean '--x'?"}, or nothing. */
+    /**
+     * Returns {@code " Did you mean '--x'?"} for an unknown option, or an empty string if there is no suitable
+     * suggestion.
+     */
     static String option(String typed, List<String> known) {
         return question(near(narrow(typed), known, HARMFUL_OPTIONS::contains));
     }
 
-    /** Keyboards for Chinese and Japanese have wide letters, too. */
+    /** Converts full-width letters, which Chinese and Japanese keyboards can produce, to their ASCII equivalents. */
     private static String narrow(String typed) {
         return Normalizer.normalize(typed, Normalizer.Form.NFKC);
     }

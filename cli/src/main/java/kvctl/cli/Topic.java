@@ -3,7 +3,10 @@ package kvctl.cli;
 import java.util.Map;
 import kvctl.cli.core.shell.Shell;
 
-/** What {@code help} says of words that are no command: the prompt, and some that glossary.md explains. */
+/**
+ * The help topics that are not commands: the meaning of the REPL prompt, and a few basic terms from
+ * {@code glossary.md}.
+ */
 final class Topic {
     static final Map<String, String> WORDS = Map.of(
             "node", "one server process of a cluster, with a data directory of its own",
@@ -24,7 +27,11 @@ final class Topic {
 
     private Topic() {}
 
-    /** Explains the word, which may be in the plural. @return false if it is none of these */
+    /**
+     * Prints the help text for a topic. A glossary term may be given in the plural.
+     *
+     * @return false if the topic is unknown
+     */
     static boolean show(Shell shell, String word) {
         if (word.equals("prompt")) {
             shell.console().line(PROMPT);

@@ -25,7 +25,10 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/** Says in our words what picocli did not understand, and which word it was. */
+/**
+ * Translates picocli's parse errors into kvctl error messages that name the offending argument and include a hint. It
+ * also reports exceptions that commands throw.
+ */
 final class UsageErrors implements CommandLine.IParameterExceptionHandler, CommandLine.IExecutionExceptionHandler {
     private static final int LINE_MOST = 200;
     private static final String BEHIND_DASHES = "A key or value that begins with - goes after --";
@@ -40,7 +43,8 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
     public int handleParseException(ParameterException error, String[] args) {
         CommandLine command = error.getCommandLine();
         Kvctl options = (Kvctl) command.getCommandSpec().root().userObject();
-        // As far as they were understood: -o json should hold for this error too.
+        // Apply the global options that were parsed before the error, so that -o json also applies to the error
+        // message.
         shell.apply(options.over(shell.base()));
         if (options.wantsHelp()) {
             return Usage.show(shell, command.getCommandSpec());
@@ -54,7 +58,12 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
                 .report(error instanceof ParameterException bad ? inWords(bad, result.originalArgs()) : error);
     }
 
-    /** @param typed the words of the line */
+    /**
+     * Converts a picocli parse error to a user-facing error. If an argument contains an invisible character, the hint
+     * points it out.
+     *
+     * @param args the arguments of the command line
+     */
     UserException inWords(ParameterException error, List<String> typed) {
         UserException known = known(error, typed);
         for (String word : typed) {
@@ -68,9 +77,10 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
     }
 
     /**
-     * A word of a shell that begins with a long dash.
+     * Creates the usage error for a command-line argument that begins with a typographic dash (such as an em dash)
+     * instead of a hyphen.
      *
-     * @param problem says so
+     * @param problem the error message, which names the dash
      */
     UserException longDash(CommandLine command, String word, String problem, List<String> typed) {
         String literal = literal(command.getCommandSpec(), typed);
@@ -117,7 +127,7 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
         return UserException.usage(message.endsWith(".") || message.endsWith("?") ? message : message + ".", help);
     }
 
-    /** An option or parameter whose word does not mean what it should. */
+    /** Creates the usage error for an option or positional parameter that has an invalid value. */
     private UserException badValue(ParameterException error, String help) {
         String what = error.getArgSpec() instanceof OptionSpec option
                 ? option.longestName()
@@ -144,8 +154,10 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
                         : null;
         if (error.getArgSpec().converters().length > 0 || wanted == null) {
             String message = error.getMessage();
+            // Strip the prefix that picocli adds to the converter's message, such as "Invalid value for option
+            // '--timeout'".
             int own =
-                    message.indexOf(": '"); // Picocli puts "Invalid value for option '--timeout'" before our sentence.
+                    message.indexOf(": '");
             String text = own < 0 ? message : message.substring(own + 2);
             int hint = text.indexOf(" hint: ");
             return hint < 0
@@ -156,7 +168,10 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
                 "'" + error.getValue() + "' is not right for " + what + ": it takes " + wanted + ".", help);
     }
 
-    /** The command behind signs, numbers and bullets that were copied with it; null if there is none. */
+    /**
+     * Returns the command line without the leading prompt signs, list numbers and bullets that were pasted with it, or
+     * null if no known command follows them.
+     */
     private static String behindMarks(CommandLine command, List<String> typed, String mark) {
         int first = typed.indexOf(mark);
         while (first < typed.size() && PastePrefix.isMark(typed.get(first))) {
@@ -198,7 +213,10 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
                         : quoted(command.getCommandSpec(), typed, help));
     }
 
-    /** {@code keys *} is typed, and the shell finds files in the folder. */
+    /**
+     * Returns whether the extra arguments look like the result of shell globbing, as when the shell expands
+     * {@code keys *} to the files in the current directory.
+     */
     private boolean isPutThereByShell(CommandLine command, List<String> typed) {
         List<String> words = typed.subList(typed.indexOf(command.getCommandName()) + 1, typed.size());
         return shell.position() == null
@@ -207,7 +225,10 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
                 && words.stream().allMatch(each -> new File(each).exists());
     }
 
-    /** The same line with its value in quotes, if it is a value with spaces; else where help is. */
+    /**
+     * Returns a hint that repeats the command line with its value in quotes, if the extra arguments look like a value
+     * that contains spaces. Otherwise returns {@code helpHint}.
+     */
     private static String quoted(CommandSpec command, List<String> typed, String help) {
         int value = command.positionalParameters().size() - 1;
         int first = typed.indexOf(command.name()) + 1;
@@ -232,7 +253,10 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
         return odd == null ? "" : " with " + odd;
     }
 
-    /** Returns the typed line up to the command's name. It may hold a parent command, or an option that selects the cluster. */
+    /**
+     * Returns the command line up to and including the command's name. This prefix may contain a parent command or an
+     * option that selects the cluster.
+     */
     private static String commandPrefix(CommandSpec command, List<String> typed) {
         int end = typed.indexOf(command.name()) + 1;
         return end == 0
@@ -254,9 +278,10 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
     }
 
     /**
-     * Returns whether a hint may offer the argument as a key or value. If it was meant as an option, such as {@code --dry-run}, that hint
-     * would perform a write that the user did not want. So a command that writes is only suggested for a negative number, and only if it
-     * stores a value.
+     * Returns whether a hint may suggest passing an option-like argument as a key or value. If the argument was meant
+     * as an option, such as {@code --dry-run}, following that hint would perform an unintended write. For a command
+     * that writes, the hint is therefore allowed only if the argument is a negative number and the command stores a
+     * value.
      */
     private static boolean isSafeAsData(CommandSpec command, String word) {
         String[] names = command.qualifiedName().split(" ");
@@ -266,9 +291,11 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
     }
 
     /**
-     * The same line with {@code --} before the first word that begins with a dash and is no option.
+     * Returns the command line with {@code --} inserted before the first argument that begins with a dash but is not a
+     * known option.
      *
-     * @return null if there is no such word, if the command takes neither keys nor values, or if the line is not safe to suggest
+     * @return null if there is no such argument, if the command takes neither keys nor values, or if the command line
+     *     is not safe to suggest
      */
     private static String literal(CommandSpec command, List<String> typed) {
         if (!takesKeysOrValues(command)) {

@@ -6,6 +6,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Build;
 import picocli.CommandLine.Command;
 
+/** The {@code version} command, which prints the kvctl version, the Java version and the commit of the build. */
 @Command(
         name = "version",
         header = "Show the version; the same as --version.",

@@ -1,8 +1,10 @@
 /**
- * The kvctl command: {@code Main}, and one tree of commands that serves one-shot calls, scripts and the prompt.
+ * The entry point of the kvctl command line: {@link Main}, and the picocli command tree that one-shot invocations,
+ * scripts and the REPL share.
  *
- * <p>{@code words.CommandTable} has every command by its name, and {@code Commands} makes the tree of it. Below stands a package for
- * each subject, and none of them knows another one. What several need is in the packages that the module's README lists in order;
- * {@code kvctl.cluster}, which knows no command, is below them all.
+ * <p>{@code CommandTable} lists every command by name, and {@link CommandDispatcher} builds the tree from it. The
+ * commands live in subpackages, one per subject, and shared code lives in {@code kvctl.cli.core}. The module's README
+ * describes which groups of packages may depend on each other. {@code kvctl.cluster} is a lower layer than all of them
+ * and does not depend on any command.
  */
 package kvctl.cli;
