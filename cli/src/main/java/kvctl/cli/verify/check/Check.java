@@ -16,14 +16,20 @@ import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.cli.verify.workload.Timeline;
 import kvctl.client.KvClient;
 
-/** A load that is written down, with or without a nemesis, from its start until it is ended. */
+/**
+ * One run of a consistency check: a workload that records its history, a cluster monitor and an optional nemesis (fault
+ * injector). All three run from construction until {@link #finish}.
+ */
 final class Check implements AutoCloseable {
     private static final int CONNECTIONS = 4;
 
-    /** For answers after the end; requests time out by themselves before that. */
+    /** How long to wait for in-flight requests after the workload stops. Requests time out on their own before this. */
     private static final long GRACE_MS = 10_000;
 
-    /** The limit of the search for each key while the load runs, which needs the processor, too. */
+    /**
+     * Per-key limit on search steps for checks made while the workload is running, so that they leave it enough CPU
+     * time.
+     */
     private static final long STEPS_MEANWHILE = 100_000;
 
     private final SystemUnderTest subject;
@@ -34,22 +40,23 @@ final class Check implements AutoCloseable {
     private final CheckLoad load;
     private final Nemesis nemesis;
 
-    /** Null: the load has no transactions. */
+    /** The transactional workload, or null if this run uses no transactions. */
     private final TxnWorkload txns;
 
     /**
-     * The outcome of a check.
+     * Everything that was recorded during a check run.
      *
-     * @param txns null if the load had no transactions; else {@code history} is only their outline
-     * @param lastFailure why a request last had no result; null: all had one
+     * @param txns the transaction history, or null if the workload used no transactions; if it is present,
+     *     {@code history} is only a simplified view of it
+     * @param lastFailure the error message of the most recent failed request, or null if no request failed
      */
     record Outcome(History history, TxnHistory txns, Timeline timeline, String lastFailure) {}
 
     /**
-     * Starts it.
+     * Starts the workload, the cluster monitor and, if there is a fault schedule, the nemesis.
      *
-     * @param wished gives a connection the consistency that the user wants
-     * @param schedule null: it breaks nothing itself
+     * @param configureClient applies the consistency levels that the user chose to a new connection
+     * @param schedule the faults to inject, or null to inject none
      */
     Check(
             SystemUnderTest subject,
@@ -72,18 +79,18 @@ final class Check implements AutoCloseable {
         nemesis = schedule == null ? null : new Nemesis(schedule, subject, told);
     }
 
-    /** One line about how it stands. */
+    /** Returns a one-line summary of the operations and faults so far. */
     String progress() {
         return load.answered() + " operations, " + load.failed() + " failed, " + load.unknown() + " unknown"
                 + (nemesis == null ? "" : ", " + nemesis.done() + " faults");
     }
 
-    /** What the clients have seen so far is not linearizable, whatever comes of the requests that are under way. */
+    /** Returns true if the history recorded so far is not linearizable, however the in-flight requests turn out. */
     boolean isViolated() {
         return Linearizability.check(recorder.history(), STEPS_MEANWHILE).kind() == Verdict.Kind.VIOLATED;
     }
 
-    /** Heals everything, ends the load, and hands over what was seen. */
+    /** Removes all faults, stops the workload and returns the recorded history and timeline. */
     Outcome end() throws InterruptedException {
         if (nemesis != null) {
             nemesis.close();

@@ -36,6 +36,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code kvctl check}, which checks a history for linearizability. The history is read from files or, with
+ * the subcommands, recorded from a workload that runs against the cluster.
+ */
 @Command(
         name = "check",
         header = "Check that the cluster is linearizable: run a load, record what clients see, and judge it.",
@@ -109,7 +113,11 @@ public final class CheckCommand implements Callable<Integer> {
                     "The value of every key in FILE before the first operation; nil: the key did not exist (default).")
     private String initial;
 
-    /** @param subject opens the cluster to check */
+    /**
+     * Creates the command.
+     *
+     * @param clusterFactory connects to the cluster to check
+     */
     public CheckCommand(Shell shell, Supplier<SystemUnderTest> subject) {
         this.shell = shell;
         this.subject = subject;
@@ -144,7 +152,7 @@ public final class CheckCommand implements Callable<Integer> {
         return code(verdict, writePage(report, verdict, history, null, read.title()));
     }
 
-    // --- loads ---
+    // --- Running a workload ---
 
     private Check begin(CheckOptions options, Wanted wanted, NemesisOptions nemesis, String kinds, long forMs) {
         CheckLoad.Options load = options.load(wanted.findings());
@@ -161,14 +169,18 @@ public final class CheckCommand implements Callable<Integer> {
         if (schedule != null) {
             shell.note(NemesisOptions.shown(schedule, wanted.seed()));
         }
-        // Transactions are judged strictly, whatever the topology gives to those who don't ask.
+        // Transactions are always checked against the strongest consistency levels, whatever the topology's defaults
+        // are.
         Reads reads = options.txn && wanted.reads() == null ? Reads.LINEARIZABLE : wanted.reads();
         Ack ack = options.txn ? Ack.QUORUM : wanted.ack();
         return new Check(
                 cluster, load, options.txn, client -> client.with(reads).with(ack), schedule, shell::note);
     }
 
-    /** What judges a load when it has ended; the options themselves are read anew with each command. */
+    /**
+     * The settings needed to check the history after the workload has finished. They are copied from the command-line
+     * options, which are parsed again for every command.
+     */
     private record Wanted(
             Path report,
             Path history,
@@ -178,7 +190,7 @@ public final class CheckCommand implements Callable<Integer> {
             Reads reads,
             Ack ack,
             ProgramFindings findings) {
-        /** Null: no program has broken a rule of Raft. */
+        /** Returns the external program's first violation of a Raft invariant, or null if there is none. */
         ProgramDiagnostic broken() {
             return findings == null ? null : findings.broken();
         }
@@ -197,7 +209,7 @@ public final class CheckCommand implements Callable<Integer> {
                 options.words(),
                 reads == null && isOfPrograms
                         ? Reads.LINEARIZABLE.from(Reads.EACH)
-                        : reads, // Each node has to be right.
+                        : reads, // Read from every node, because each one must return correct values.
                 options.ack.of(shell),
                 isOfPrograms ? new ProgramFindings(shell) : null);
     }
@@ -232,15 +244,17 @@ public final class CheckCommand implements Callable<Integer> {
         written &= writePage(
                 wanted.report(), verdict, outcome.history(), outcome.timeline(), "check, seed " + wanted.seed());
         if (verdict.kind() == Verdict.Kind.VIOLATED
-                && wanted.findings() == null) { // No script makes a program elect alike.
+                && wanted.findings() == null) { // A script cannot reproduce an external program's elections.
             writeScenario(found == null ? verdict : TxnJudge.withWindow(found, outcome.txns()), outcome, wanted);
         }
         return code(verdict, written);
     }
 
     private static MinimumLoad least(Check.Outcome outcome, Wanted wanted) {
-        // Those of others may have begun before the load or gone on behind it, with nearly no load meanwhile. A short
-        // one may pass while all clients rest, and through another one they may wait. A program need not serve in any.
+        // A verdict requires some operations during each fault, with these exceptions. A fault injected by another
+        // process may start before the workload or end after it, and so barely overlap it. A short fault may pass while
+        // all clients are idle, and clients may be blocked for the whole of a longer one. An external program need not
+        // be available during any fault.
         List<MinimumLoad.Span> spans = outcome.timeline().faults().stream()
                 .filter(fault -> wanted.findings() == null
                         && fault.fromNs() > outcome.timeline().startNs()
@@ -252,14 +266,15 @@ public final class CheckCommand implements Callable<Integer> {
                                 && operation.endNs() != Operation.OPEN
                                 && operation.endNs() >= span.toNs()))
                 .toList();
-        // Of writes that the leader alone acknowledges nobody knows whether they happened; then only the cas count.
+        // With --ack leader, it is unknown whether an acknowledged write took effect, so only CAS operations count as
+        // writes.
         int writes = wanted.minOps() / (wanted.ack() == Ack.LEADER ? 20 : 4);
         return new MinimumLoad(wanted.minOps() / 4, writes, 0, spans, 1);
     }
 
     private void writeScenario(Verdict verdict, Check.Outcome outcome, Wanted wanted) {
         Path script = ReproScript.file(wanted.report(), wanted.seed());
-        // A fault that can't be made a second time must not end it.
+        // With --keep-going, the script continues even if one of its faults cannot be injected again.
         String command = shell.kvctl() + " -f " + Words.quoted(script.toString()) + " --keep-going";
         ReproScript scenario = ReproScript.of(verdict, outcome.timeline(), wanted.words(), command);
         if (scenario == null) {
@@ -280,7 +295,11 @@ public final class CheckCommand implements Callable<Integer> {
                 shell, "The report", page, file -> ReportPage.write(file, verdict, history, timeline, title));
     }
 
-    /** @param written all files that were wanted are there */
+    /**
+     * Returns the exit code for a verdict.
+     *
+     * @param written whether all requested output files were written
+     */
     private static int code(Verdict verdict, boolean written) {
         return switch (verdict.kind()) {
             case OK -> (written ? ExitCode.OK : ExitCode.OUTPUT).code();
@@ -289,7 +308,11 @@ public final class CheckCommand implements Callable<Integer> {
         };
     }
 
-    /** @param found null unless transactions were judged */
+    /**
+     * Prints the verdict as a result row, followed by the operations that demonstrate a violation, if any.
+     *
+     * @param txnFinding the result of the transaction check, or null if the history has no transactions
+     */
     private void show(
             Verdict verdict, TxnCheck.Finding found, History history, Check.Outcome outcome, long seed, long judgedMs) {
         long failed = history.operations().stream()
@@ -297,7 +320,7 @@ public final class CheckCommand implements Callable<Integer> {
                 .count();
         ReportSpan span = ReportSpan.of(history, outcome == null ? null : outcome.timeline());
         String reason = verdict.reason() == null ? null : span.told(verdict.reason());
-        boolean isBelow = reason != null && shell.writesTable(); // A sentence has no room beside the columns.
+        boolean isBelow = reason != null && shell.writesTable(); // The reason is too long to fit in a table column.
         try (Rows rows = shell.row(
                 "check",
                 Column.text("verdict"),
@@ -333,7 +356,7 @@ public final class CheckCommand implements Callable<Integer> {
         seen.forEach(operation -> shell.note("  " + span.told(operation.toString())));
     }
 
-    /** {@code check run}: until the time is over, or Ctrl-C. */
+    /** Implements {@code check run}, which runs the workload until the time is up or the user presses Ctrl-C. */
     @Command(
             name = "run",
             header = "Run a load for a while and judge it.",
@@ -394,7 +417,9 @@ public final class CheckCommand implements Callable<Integer> {
         }
     }
 
-    /** {@code check start}: beside other commands of the same REPL or script. */
+    /**
+     * Implements {@code check start}, which runs the workload in the background of the current REPL session or script.
+     */
     @Command(
             name = "start",
             header = "Run a load beside the commands that follow.",
@@ -425,7 +450,7 @@ public final class CheckCommand implements Callable<Integer> {
         }
     }
 
-    /** {@code check status}. */
+    /** Implements {@code check status}, which shows the progress of the background workload. */
     @Command(
             name = "status",
             header = "Show the progress of the load that 'check start' started.",
@@ -438,7 +463,7 @@ public final class CheckCommand implements Callable<Integer> {
         }
     }
 
-    /** {@code check stop}. */
+    /** Implements {@code check stop}, which stops the background workload and checks its history. */
     @Command(
             name = "stop",
             header = "End the load that 'check start' started, and judge it.",
@@ -454,7 +479,11 @@ public final class CheckCommand implements Callable<Integer> {
         }
     }
 
-    /** The author of a program waits for the first mistake, which mostly comes soon. Later each look would take long. */
+    /**
+     * Returns true if an external program has already shown a violation, so that the run can stop early. The program's
+     * author is waiting for the first bug, which usually appears soon. The history is checked only during the first
+     * minute, because later checks would take too long.
+     */
     private static boolean isConvicted(Check check, Wanted wanted, long passedMs) {
         boolean isTime = passedMs > 0 && passedMs <= LOOKS_UNTIL_MS && passedMs % TELL_MS == 0;
         return wanted.broken() != null || wanted.findings() != null && isTime && check.isViolated();

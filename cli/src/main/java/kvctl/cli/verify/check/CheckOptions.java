@@ -12,7 +12,7 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Options of a load that is checked. */
+/** The workload and output options shared by {@code check run} and {@code check start}. */
 final class CheckOptions {
     private static final int CLIENTS_MAX = 256;
     private static final int KEYS_MAX = 100_000;
@@ -70,7 +70,10 @@ final class CheckOptions {
     @Mixin
     final AckOption ack = new AckOption();
 
-    /** Fills in what the user did not say. A program may be a first try in a slow language. */
+    /**
+     * Applies defaults to the options that the user omitted. The defaults are lower for an external program, which may
+     * be a first attempt in a slow language.
+     */
     void aimAt(boolean programs) {
         keys = keys != null ? keys : programs ? 10 : 200;
         rate = rate != null ? rate : programs ? 200 : 2000;
@@ -84,13 +87,17 @@ final class CheckOptions {
         return seed;
     }
 
-    /** The same load again, as options of {@code check start}. */
+    /** Returns the {@code check start} options that reproduce this workload. */
     String words() {
         return "--clients " + clients + " --keys " + keys + " --ops-per-s " + rate + " --seed " + seed() + read.words()
                 + ack.words() + (txn ? " --txn" : "");
     }
 
-    /** @throws UserException (usage) if transactions are wanted where they can't be judged */
+    /**
+     * Verifies that {@code --txn}, if given, is compatible with the cluster and the other options.
+     *
+     * @throws UserException a usage error, if transactions cannot be checked with these settings
+     */
     void refuseWithTxn(boolean programs, Reads reads, Ack acks) {
         String problem = null;
         if (programs) {
@@ -107,7 +114,11 @@ final class CheckOptions {
         }
     }
 
-    /** @param findings null for kvctl's own nodes */
+    /**
+     * Validates the options and converts them to the workload's configuration.
+     *
+     * @param findings the diagnostics of the external program, or null if the cluster runs kvctl's own nodes
+     */
     CheckLoad.Options load(ProgramFindings findings) {
         if (clients < 1 || clients > CLIENTS_MAX) {
             throw UserException.usage("--clients must be from 1 to " + CLIENTS_MAX + ", not " + clients + ".", null);
@@ -119,7 +130,7 @@ final class CheckOptions {
             throw UserException.usage("--ops-per-s must be 0 or more, not " + rate + ".", null);
         }
         long thinkMs = rate == 0 ? 0 : Math.max(1, 1000L * clients / rate);
-        if (findings != null) { // Below 2^31, for programs that take keys as integers.
+        if (findings != null) { // Keys stay below 2^31, because some programs parse them as 32-bit integers.
             long firstKey = (1 + Math.floorMod(findings.number(), 20_000L)) * KEYS_MAX;
             return new CheckLoad.Options(clients, keys, seed(), thinkMs, Long.toString(firstKey), true);
         }

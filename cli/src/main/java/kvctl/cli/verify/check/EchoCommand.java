@@ -16,6 +16,10 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 
+/**
+ * Implements {@code kvctl check echo}, which tests that every node of an external program replies correctly to
+ * Maelstrom's {@code echo} message.
+ */
 @Command(
         name = "echo",
         header = "Check that every node of your own program answers Maelstrom's echo.",
@@ -50,7 +54,11 @@ final class EchoCommand implements Callable<Integer> {
         return (wrong == null ? ExitCode.OK : ExitCode.VIOLATED).code();
     }
 
-    /** @return what is wrong with the reply; null if nothing is */
+    /**
+     * Sends one echo message to a node and verifies the reply.
+     *
+     * @return a description of the incorrect reply, or null if the reply is correct
+     */
     private String echo(ShardMap.Node node, String text) throws IOException {
         String body = new Json()
                 .open('{')
@@ -66,7 +74,9 @@ final class EchoCommand implements Callable<Integer> {
                 : node.name() + " was sent " + body + ", and replied " + Bytes.shown(Bytes.of(reply), false);
     }
 
-    /** Null if it is missing, or no text. */
+    /**
+     * Returns the value of a top-level string field of a JSON object, or null if the field is missing or not a string.
+     */
     private static String field(String object, String wanted) throws IOException {
         try (JsonParser in = new JsonFactory().createParser(object)) {
             in.nextToken();

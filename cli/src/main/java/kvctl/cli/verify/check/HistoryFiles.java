@@ -17,7 +17,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.text.FileError;
 import kvctl.text.UserException;
 
-/** The history in the files that a user has named. */
+/** Loads an operation history from the files named on the command line, where {@code -} means standard input. */
 final class HistoryFiles {
     private final Shell shell;
     private final List<Path> files;
@@ -25,9 +25,9 @@ final class HistoryFiles {
     private TxnHistory txns;
 
     /**
-     * Reads them.
+     * Reads and parses the history files.
      *
-     * @throws UserException (usage) if they can't be read, or hold no history
+     * @throws UserException a usage error, if a file cannot be read or does not contain a history
      */
     HistoryFiles(Shell shell, List<Path> files) throws IOException {
         this.shell = shell;
@@ -35,12 +35,14 @@ final class HistoryFiles {
         this.history = read();
     }
 
-    /** The history, or the outline of one with transactions. */
+    /**
+     * Returns the parsed history. For a transaction history, returns a simplified view of it as single-key operations.
+     */
     History history() {
         return history;
     }
 
-    /** Null: the history has no transactions. */
+    /** Returns the transaction history, or null if the files contain no transactions. */
     TxnHistory txns() {
         return txns;
     }
@@ -94,7 +96,7 @@ final class HistoryFiles {
             throw UserException.usage(
                     "Standard input already holds the commands, so it can't hold a history, too.", "check FILE");
         }
-        if (Files.isDirectory(file)) { // It can be opened, and only reading it fails.
+        if (Files.isDirectory(file)) { // Opening a directory succeeds; only reading from it would fail.
             throw UserException.usage("Cannot read " + file + ": it is a folder.", null);
         }
         try {

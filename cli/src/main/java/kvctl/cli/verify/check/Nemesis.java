@@ -9,8 +9,8 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * Carries out a {@link Schedule} on a thread of its own, by running its commands as a user would. In the end it heals
- * everything, also when it is stopped early.
+ * A fault injector, named after Jepsen's nemesis. It executes a {@link Schedule} on a dedicated thread by running kvctl
+ * commands as a user would. It always removes all faults when it finishes, even if it is stopped early.
  */
 final class Nemesis implements AutoCloseable {
     private static final List<String> HEAL_ALL = List.of("resume all", "heal", "start all --wait 0");
@@ -25,10 +25,10 @@ final class Nemesis implements AutoCloseable {
     private String problem;
 
     /**
-     * Starts it.
+     * Starts the thread that injects the scheduled faults.
      *
-     * @param cluster runs the commands, on a thread of its own
-     * @param told what was done, for people
+     * @param cluster executes the commands, which the nemesis thread issues
+     * @param logger receives a human-readable line for each fault command
      */
     Nemesis(Schedule schedule, SystemUnderTest cluster, Consumer<String> told) {
         this.schedule = schedule;
@@ -63,7 +63,8 @@ final class Nemesis implements AutoCloseable {
             made = code == 0;
             told.accept(episode.command() + (made ? "" : "   (exit code " + code + ")"));
             if (!made && code != ExitCode.CONFLICT.code()) {
-                return; // A conflict, say with a change that is under way, is no failure of a nemesis.
+                // A conflict, for example with a change that is in progress, does not count as a nemesis failure.
+                return;
             }
             synchronized (this) {
                 done += made ? 1 : 0;
@@ -85,7 +86,11 @@ final class Nemesis implements AutoCloseable {
         HEAL_ALL.forEach(cluster::run);
     }
 
-    /** @return true if it was told to stop before */
+    /**
+     * Waits until {@code ms} milliseconds after the start of the schedule.
+     *
+     * @return true if the nemesis was stopped or interrupted before that time
+     */
     private boolean sleptUntil(long ms) {
         try {
             long leftNs = startNs + ms * 1_000_000 - System.nanoTime();
@@ -95,12 +100,16 @@ final class Nemesis implements AutoCloseable {
         }
     }
 
-    /** Faults made so far. */
+    /** Returns the number of faults injected so far. */
     synchronized int done() {
         return done;
     }
 
-    /** Ends it, and waits until everything is healed. @throws IllegalStateException if it broke */
+    /**
+     * Stops the nemesis and waits until all faults have been removed.
+     *
+     * @throws IllegalStateException if the nemesis thread failed with an exception
+     */
     @Override
     public void close() {
         stop.countDown();

@@ -13,6 +13,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
+/**
+ * Implements {@code kvctl nemesis}, which injects faults into the cluster on a random schedule without running a
+ * workload.
+ */
 @Command(
         name = "nemesis",
         header = "Break the cluster again and again, by a random schedule.",
@@ -31,13 +35,17 @@ public final class NemesisCommand {
     private SystemUnderTest cluster;
     private Nemesis running;
 
-    /** @param subject opens the cluster to break */
+    /**
+     * Creates the command.
+     *
+     * @param clusterFactory connects to the cluster to inject faults into
+     */
     public NemesisCommand(Shell shell, Supplier<SystemUnderTest> subject) {
         this.shell = shell;
         this.subject = subject;
     }
 
-    /** Options of both ways to run it. */
+    /** The options shared by {@code nemesis run} and {@code nemesis start}. */
     private static final class Options {
         @Option(
                 names = "--faults",
@@ -89,7 +97,7 @@ public final class NemesisCommand {
         shell.note(nemesis.done() + " faults made, all healed");
     }
 
-    /** {@code nemesis run}. */
+    /** Implements {@code nemesis run}, which injects faults for a fixed time or only prints the schedule. */
     @Command(
             name = "run",
             header = "Break the cluster for a while; at the end, or on Ctrl-C, everything is healed.",
@@ -122,7 +130,9 @@ public final class NemesisCommand {
         }
     }
 
-    /** {@code nemesis start}. */
+    /**
+     * Implements {@code nemesis start}, which injects faults in the background of the current REPL session or script.
+     */
     @Command(
             name = "start",
             header = "Break the cluster beside the commands that follow.",
@@ -141,7 +151,7 @@ public final class NemesisCommand {
         }
     }
 
-    /** {@code nemesis stop}. */
+    /** Implements {@code nemesis stop}, which stops the background nemesis and removes all faults. */
     @Command(
             name = "stop",
             header = "End the nemesis and heal everything.",

@@ -8,7 +8,7 @@ import kvctl.text.Durations;
 import kvctl.text.UserException;
 import picocli.CommandLine.Option;
 
-/** Options of what a nemesis does. */
+/** The command-line options that control how often faults are injected and whether they preserve a quorum. */
 final class NemesisOptions {
     private static final long EVERY_MIN_MS = 500;
 
@@ -27,7 +27,11 @@ final class NemesisOptions {
             description = "Whether each group keeps a majority of nodes that reach each other (default: yes).")
     private boolean keepQuorum;
 
-    /** @param kinds as {@link Schedule#kinds} reads them */
+    /**
+     * Generates a random fault schedule for the cluster from these options.
+     *
+     * @param kinds the comma-separated fault types, in the syntax of {@link Schedule#kinds}
+     */
     Schedule draw(String kinds, SystemUnderTest cluster, long seed, long forMs) {
         ShardMap map = cluster.map();
         long everyMs = Durations.parseMs(every);
@@ -47,7 +51,7 @@ final class NemesisOptions {
         return nodes.size() < 3 ? usual : usual.againstElections(stage, everyMs, seed);
     }
 
-    /** Lines for people, before anything happens. */
+    /** Formats a fault schedule for display to the user before it starts. */
     static String shown(Schedule schedule, long seed) {
         return "schedule of seed " + seed + ":\n"
                 + schedule.episodes().stream().map(NemesisOptions::line).collect(Collectors.joining("\n"));

@@ -24,12 +24,18 @@ import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.ProgramDiagnostic;
 import kvctl.node.topology.Topology;
 
-/** What the stage has seen of somebody's own program during a check, beside what the clients saw. */
+/**
+ * Reports the diagnostics and messages that the program host logged for an external program during a check. They
+ * supplement the history that the clients recorded.
+ */
 final class ProgramFindings {
     private static final int MESSAGES = 12;
     private static final int LINE_COLUMNS = 130;
 
-    /** A message is logged a moment before the client has it, and the clocks are compared by milliseconds. */
+    /**
+     * Tolerance when matching logged messages to operations. A message is logged shortly before the client receives it,
+     * and the two clocks are aligned only to the millisecond.
+     */
     private static final long SLACK_US = 2_000;
 
     private final Shell shell;
@@ -51,7 +57,7 @@ final class ProgramFindings {
                         + " restart all runs the new one."));
     }
 
-    /** Another one at each call. */
+    /** Returns a new run number on each call, so that each check of this cluster uses different keys. */
     long number() {
         try {
             return stage.nextCheck(startMs / 1000);
@@ -60,7 +66,7 @@ final class ProgramFindings {
         }
     }
 
-    /** The first break of a rule of Raft since the check began; null: there is none. */
+    /** Returns the first violation of a Raft invariant since the check started, or null if there is none. */
     ProgramDiagnostic broken() {
         return during(ProgramDiagnostic.Kind.RAFT);
     }
@@ -72,7 +78,10 @@ final class ProgramFindings {
                 .orElse(null);
     }
 
-    /** A broken rule convicts a program, even if no client has noticed yet; and one that has crashed is not acquitted. */
+    /**
+     * Combines the history's verdict with the program's diagnostics. A violated Raft invariant fails the check even if
+     * no client has observed it yet, and a program that has crashed cannot pass.
+     */
     Verdict over(Verdict verdict, ProgramDiagnostic broken) {
         ProgramDiagnostic worst = broken != null ? broken : during(ProgramDiagnostic.Kind.END);
         if (worst == null || verdict.kind() == Verdict.Kind.VIOLATED) {
@@ -82,7 +91,10 @@ final class ProgramFindings {
         return new Verdict(kind, null, worst.told(), List.of(), List.of(), false, verdict.counts(), verdict.stale());
     }
 
-    /** Says what else the programs did wrong, what the verdict is worth, and which messages led to a violation. */
+    /**
+     * Prints the program's other diagnostics, notes on how conclusive the verdict is, and the messages that led to a
+     * violation.
+     */
     void tell(Verdict verdict, ProgramDiagnostic broken, Check.Outcome outcome) {
         Stream.concat(stage.remarks(0).stream(), stage.remarks(startMs).stream())
                 .distinct()
@@ -108,7 +120,10 @@ final class ProgramFindings {
         }
     }
 
-    /** A broken rule is nearer to the cause than the wrong answer that follows from it. */
+    /**
+     * Prints the messages that preceded a violation. A violated Raft invariant takes precedence over an incorrect
+     * response, because it is closer to the root cause.
+     */
     private void showMessages(Verdict verdict, ProgramDiagnostic broken) {
         try {
             if (broken != null) {
@@ -125,7 +140,9 @@ final class ProgramFindings {
         }
     }
 
-    /** The request and the reply of an operation; empty if they are not in the log. */
+    /**
+     * Returns the logged request and reply of an operation, or an empty list if the message log does not contain them.
+     */
     private List<LoggedMessage> exchange(Operation operation) {
         long toUs = wallUs(operation.endNs() == Operation.OPEN ? operation.startNs() : operation.endNs()) + SLACK_US;
         String type = operation.kind() == Operation.Kind.GET
@@ -136,7 +153,8 @@ final class ProgramFindings {
                 files.at(wallUs(operation.startNs()) - SLACK_US),
                 message -> message.loggedUs() <= toUs && during.add(message));
         during.removeIf(message -> !isOfClient(message));
-        Collections.reverse(during); // Nodes that were asked before may have refused.
+        // Search newest first, because nodes that the client tried earlier may have rejected the request.
+        Collections.reverse(during);
         for (LoggedMessage request : during) {
             if (request.type().equals(type) && request.body().contains("\"key\":" + operation.key() + ",")) {
                 for (LoggedMessage reply : during) {
@@ -154,7 +172,11 @@ final class ProgramFindings {
                 && reply.body().matches("(?s).*\"in_reply_to\"\\s*:\\s*" + request.number() + "\\b.*");
     }
 
-    /** @param ofClients the only messages of clients that are shown */
+    /**
+     * Prints the last messages that a node sent or received up to the given time.
+     *
+     * @param clientMessages the client messages to include; all other client messages are omitted
+     */
     private void before(String node, long untilUs, List<LoggedMessage> ofClients) {
         ArrayDeque<LoggedMessage> last = new ArrayDeque<>();
         files.backward(files.at(untilUs + 1), message -> {

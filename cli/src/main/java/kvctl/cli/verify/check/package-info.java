@@ -1,10 +1,10 @@
 /**
- * {@code kvctl check} and {@code kvctl nemesis}: a load whose history is written down and judged, while faults come and
- * go.
+ * The commands {@code kvctl check} and {@code kvctl nemesis}, which run a workload under fault injection and check the
+ * recorded history for linearizability.
  *
- * <p>{@code CheckCommand} starts a load whose clients record what they see, {@code Nemesis} (a drawn schedule of
- * ordinary kvctl commands) and a lookout for leaders, terms and owners of shards, and has the engines of
- * {@link kvctl.check} judge the history. A schedule is drawn whole before it begins, and is a script that people can
- * read and run.
+ * <p>{@link CheckCommand} starts a workload whose clients record their operations, a {@link Nemesis} that injects
+ * faults by running ordinary kvctl commands, and a monitor that tracks leaders, terms and shard owners. It then passes
+ * the history to the checkers in {@link kvctl.check}. The random fault schedule is generated in full before it starts,
+ * and can be printed as a script that users can read and run.
  */
 package kvctl.cli.verify.check;
