@@ -19,17 +19,24 @@ import kvctl.cli.verify.suite.SimulatedCase;
 import org.junit.jupiter.api.Test;
 
 /**
- * Every row of the fault matrix ({@code fault-matrix.txt}) is shown where it says, by tests and scripts that are there.
+ * Checks that every fault in the fault matrix ({@code fault-matrix.txt}) is covered in simulation and on real
+ * processes, unless a reason is given, and that the tests and scripts listed for it exist.
  */
 class FaultMatrixTest {
     private static final int ROWS = 23;
     private static final int ROWS_LATER = 0;
-    /** Can only grow. */
+    /** The minimum number of faults that are tested on real processes. This number must never be lowered. */
     private static final int IN_PROCESSES = 20;
 
     private static final int REASON_CHARS = 30;
 
-    /** @param lines words by what stands before them: sim, case, nodes, process, script; or text: holds, none, later */
+    /**
+     * One fault of the fault matrix, with the tests that cover it.
+     *
+     * @param tokensByKeyword the tokens of the row's lines, keyed by each line's first token. For {@code sim},
+     *     {@code case}, {@code nodes}, {@code process} and {@code script} they are names of tests or scripts; for
+     *     {@code holds}, {@code none} and {@code later} they are free text.
+     */
     private record Row(String fault, Map<String, List<String>> lines) {
         List<String> words(String kind) {
             return lines.getOrDefault(kind, List.of());

@@ -16,11 +16,17 @@ import java.util.regex.Pattern;
 import kvctl.TestSources.TestMethod;
 import org.junit.jupiter.api.Test;
 
-/** Every rule of {@code raft/HAZARDS.md} names a test that bears its id and runs in every build, or a reason why there is none. */
+/**
+ * Checks that every rule in {@code raft/HAZARDS.md} either names a test that is tagged with the rule's id and runs in
+ * every build, or gives a reason for having no test.
+ */
 class HazardsTest {
     private static final Path PAGE = TestSources.ROOT.resolve("raft/HAZARDS.md");
     private static final int HAZARDS = 121;
-    /** Can only grow: a reason in place of a test that was there is no way round it. */
+    /**
+     * The minimum number of hazards that have a test. This number must never be lowered, so that an existing test
+     * cannot be replaced by a reason.
+     */
     private static final int TESTED = 110;
 
     private static final Pattern ROW =
@@ -70,7 +76,10 @@ class HazardsTest {
         }
     }
 
-    /** Those that its name begins with, and those behind the word HAZARDS in its Javadoc. */
+    /**
+     * Returns the hazard ids that a test covers: those in the prefix of its method name, and those that follow the word
+     * HAZARDS in its Javadoc.
+     */
     private static Set<String> idsOf(TestMethod test) {
         Set<String> ids = new TreeSet<>();
         OF_NAME.matcher(test.name()).results().forEach(id -> ids.add(id.group(1)));

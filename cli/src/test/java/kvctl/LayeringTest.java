@@ -27,7 +27,10 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import kvctl.protocol.Txn;
 
-/** Who may know whom, and what the deterministic code may not touch. It is here because only cli sees every module. */
+/**
+ * ArchUnit rules for the dependencies between packages, and for the APIs that deterministic code must not use. They are
+ * in the cli module because it is the only one that has all other modules on its class path.
+ */
 @AnalyzeClasses(
         packages = "kvctl",
         importOptions = {ImportOption.DoNotIncludeTests.class, LayeringTest.NoTestJars.class})
@@ -301,7 +304,11 @@ final class LayeringTest {
             .because("a client must not depend on how the servers agree")
             .allowEmptyShould(true);
 
-    /** The recorders stand beside the client; all else of the checker is given what it judges, in which a {@code Txn} is plain data. */
+    /**
+     * Requires the linearizability checker to be a pure function of the history that it is given. Only the classes that
+     * record histories may use the client. {@code Txn} is allowed everywhere, because it is plain data within a
+     * history.
+     */
     @ArchTest
     static final ArchRule checkerJudgesWhatItIsGivenAndNothingElse = noClasses()
             .that(resideInAPackage("kvctl.check..")
@@ -434,7 +441,10 @@ final class LayeringTest {
                 access -> target(listed).test(access) || unseeded(access));
     }
 
-    /** A generator without a seed, or a shuffle that brings its own. */
+    /**
+     * Returns whether the call creates a random number generator without a seed, or shuffles a list without being given
+     * a generator.
+     */
     private static boolean unseeded(JavaAccess<?> access) {
         String call = access.getTarget().getFullName();
         return call.equals("java.util.Random.<init>()")

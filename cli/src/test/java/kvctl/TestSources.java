@@ -9,11 +9,16 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** The tests of all modules as their sources show them: cli is built last and sees no other module's test classes. */
+/**
+ * Finds the test methods of all modules by scanning their source files. Reflection is not an option, because the cli
+ * module, although built last, does not have the other modules' test classes on its class path.
+ */
 public final class TestSources {
     static final Path ROOT = Path.of("..");
 
-    /** What makes a method a test here; {@code Seeds} is the simulators' own. */
+    /**
+     * Matches the annotations that mark a test method. {@code Seeds} is the custom annotation of the simulation tests.
+     */
     private static final Pattern TEST =
             Pattern.compile("^ +@(Test|ParameterizedTest|TestFactory|Seeds)\\b", Pattern.MULTILINE);
 
@@ -25,10 +30,12 @@ public final class TestSources {
     private static final Pattern NAME = Pattern.compile("^ +(?:[\\w<>]+ )+(\\w+)\\(", Pattern.MULTILINE);
 
     /**
-     * @param packageName of its class
-     * @param className of the outermost class
-     * @param name of the method
-     * @param javadoc directly above it, or empty
+     * A test method that was found in a source file.
+     *
+     * @param packageName the package of the test class
+     * @param className the simple name of the top-level test class
+     * @param name the name of the method
+     * @param javadoc the Javadoc comment directly above the method, or an empty string
      */
     public record TestMethod(String packageName, String className, String name, String javadoc) {
         @Override
@@ -48,7 +55,7 @@ public final class TestSources {
         return found;
     }
 
-    /** Sources of all modules, tests included. */
+    /** Returns the Java source files of all modules, including tests. */
     static List<Path> all() throws IOException {
         return files("src");
     }
@@ -70,7 +77,10 @@ public final class TestSources {
         }
     }
 
-    /** The tests of one file that every build runs. */
+    /**
+     * Returns the test methods in one source file that run in every build, which excludes disabled tests and those
+     * tagged {@code long} or {@code full}.
+     */
     static List<TestMethod> in(String className, String source) {
         List<TestMethod> found = new ArrayList<>();
         Matcher declared = PACKAGE.matcher(source);
@@ -91,7 +101,10 @@ public final class TestSources {
         return found;
     }
 
-    /** With nothing but annotations behind it. */
+    /**
+     * Returns the Javadoc comment at the end of {@code source}, ignoring any annotations that follow it, or an empty
+     * string if there is none.
+     */
     private static String javadocAtTheEndOf(String source) {
         String above = source.stripTrailing();
         while (above.substring(above.lastIndexOf('\n') + 1).strip().startsWith("@")) {

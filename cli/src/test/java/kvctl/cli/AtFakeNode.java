@@ -8,7 +8,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The setting of tests that type commands: a console with an empty home, and a node in this process that it talks to. */
+/**
+ * Base class for tests that run CLI commands against an in-process {@link FakeNode}, using an in-memory console and an
+ * empty {@code KVCTL_HOME}.
+ */
 public abstract class AtFakeNode {
     protected final TestConsole kv = new TestConsole();
     protected FakeNode node = new FakeNode();
@@ -27,7 +30,10 @@ public abstract class AtFakeNode {
         node.close();
     }
 
-    /** Standard error must be empty, but for the note about bytes that a terminal can't show. */
+    /**
+     * Runs a command and asserts its exit code and standard output. Standard error must be empty, except for the notice
+     * about unprintable bytes.
+     */
     protected final void assertRun(int code, String out, String... words) {
         int actual = kv.run(words);
         assertThat(kv.err()).as("stderr of %s", String.join(" ", words)).matches("(unprintable .*\n)?");

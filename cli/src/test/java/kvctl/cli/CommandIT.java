@@ -17,12 +17,18 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The shipped files as real processes: the command, the same file under {@code java -jar}, and what is in the jar. */
+/**
+ * Tests the build artifacts as real processes: the {@code kvctl} launcher, the same file run with {@code java -jar},
+ * and the contents of the jar.
+ */
 final class CommandIT {
     private static final String JAVA =
             Path.of(System.getProperty("java.home"), "bin", "java").toString();
 
-    /** What a one-shot command may not even load; each costs more than the command has. */
+    /**
+     * Packages that a one-shot command must not load, because loading any of them exceeds the command's startup time
+     * budget.
+     */
     private static final List<String> HEAVY = List.of(
             "io.netty.",
             "com.fasterxml.",
@@ -85,13 +91,17 @@ final class CommandIT {
             assertThat(ran.err).isEqualTo("Standard input is larger than the limit for a value, 4 MiB.\n");
             assertThat(ran.code).isEqualTo(2);
         }
-        // What fits is read: only then it turns out that no cluster is there.
+        // A value within the size limit is read in full, and only then does the command fail because no cluster is
+        // running.
         Ran fits = run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", "echo hi | " + COMMAND + " put a -");
         assertThat(fits.err).startsWith("No cluster is running here.");
         assertThat(fits.code).isEqualTo(4);
     }
 
-    /** As cron starts it: without a locale, and here with an umlaut in every place. */
+    /**
+     * Starts kvctl without a locale, as cron does, with non-ASCII characters in the directory name, the file name and
+     * the file's contents.
+     */
     @Test
     void filesMayHaveAnyNameWhereNoLocaleIsSet() throws Exception {
         Path folder = Files.createDirectories(home.resolve("M\u00fcller"));
@@ -108,7 +118,9 @@ final class CommandIT {
         }
     }
 
-    /** Also where the folder or the home has such a name. */
+    /**
+     * Covers non-ASCII characters in the path of a file argument, of the home directory and of the working directory.
+     */
     @Test
     void javaWithoutALocaleSaysWhatToSet() throws Exception {
         Path folder = Files.createDirectories(home.resolve("M\u00fcller"));
@@ -127,7 +139,10 @@ final class CommandIT {
         }
     }
 
-    /** Else the first files that Java opens take their places. */
+    /**
+     * The launcher must guard closed standard streams. Otherwise the first files that the JVM opens would reuse their
+     * file descriptors.
+     */
     @Test
     void aClosedStreamIsNoFile() throws Exception {
         Map<String, String> env = Map.of("KVCTL_JAVA", JAVA);
@@ -146,7 +161,7 @@ final class CommandIT {
         assertThat(none.code).isEqualTo(13);
     }
 
-    /** Java itself would end with a trace. */
+    /** The launcher must detect a deleted working directory, because the JVM would crash with a stack trace. */
     @Test
     void aFolderThatIsGoneIsNamedAndEnteredIfItIsThereAgain() throws Exception {
         String folder = "'" + home.toRealPath().resolve("checkout") + "'";
@@ -158,7 +173,10 @@ final class CommandIT {
                 .isEqualTo("found\n");
     }
 
-    /** As below the home of another user; root can enter it all the same. */
+    /**
+     * Simulates a working directory inside another user's inaccessible home directory. When the test runs as root, the
+     * path remains accessible.
+     */
     @Test
     void aFolderThatCanNotBeEnteredByItsPathWillDo() throws Exception {
         Path above = home.toRealPath().resolve("above");
@@ -210,7 +228,10 @@ final class CommandIT {
                 .endsWith("\n13\n");
     }
 
-    /** A line for a shell: the reader of the command has left before that begins. */
+    /**
+     * Returns a shell command line that pipes kvctl into a reader which closes the pipe before kvctl starts. The exit
+     * code of kvctl is written to standard error.
+     */
     private String unread(String words) {
         String left = "'" + home.resolve("left") + "'";
         return "rm -f " + left + "; { until [ -e " + left + " ]; do sleep 0.02; done; " + COMMAND + " " + words
@@ -227,7 +248,10 @@ final class CommandIT {
                 .contains("<-Dkvctl.tty=>");
     }
 
-    /** Java ends at once if it is told of two collectors, or of a heap that begins larger than it may grow. */
+    /**
+     * The JVM fails to start if its options select two garbage collectors, or an initial heap size larger than the
+     * maximum.
+     */
     @Test
     void whatACompanySetsForAllJavaProgramsStopsNoCommand() throws Exception {
         String options = "-Xms512m -Xmx2g -XX:+Use%sGC -XX:SoftMaxHeapSize=1g -Dcompany=*";
@@ -340,7 +364,10 @@ final class CommandIT {
 
     private record Ran(int code, String out, String err) {}
 
-    /** That of a Mac starts whichever Java it finds, or asks to install one: to ask it takes as long as the command. */
+    /**
+     * On macOS, {@code /usr/bin/java} is a stub that starts whichever JVM it finds or prompts the user to install one.
+     * Querying its version would take as long as the command itself.
+     */
     @Test
     void aJavaThatOnlyStartsAnotherOneIsNotAsked() throws Exception {
         Path asked = home.resolve("asked");
@@ -361,7 +388,10 @@ final class CommandIT {
         assertThat(ran.code).isEqualTo(8);
     }
 
-    /** On a Mac /usr/bin/javac only looks for the compiler of JAVA_HOME, which is itself if that is /usr. */
+    /**
+     * On macOS, {@code /usr/bin/javac} is a stub that delegates to the compiler in {@code JAVA_HOME}, which is the stub
+     * itself if {@code JAVA_HOME} is {@code /usr}.
+     */
     @Test
     void installTakesNoStubForACompiler() throws Exception {
         Path bin = Files.createDirectories(home.resolve("bin"));

@@ -22,7 +22,10 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
 
-/** {@code commands.md} is written from the commands, so that it says what they do. */
+/**
+ * Generates the command reference {@code commands.md} from the commands' help texts, and checks that the committed file
+ * is up to date.
+ */
 final class CommandsPageTest {
     private static final Path PAGE = Path.of("commands.md");
     private static final String WRITE = "kvctl.write";
@@ -83,7 +86,7 @@ final class CommandsPageTest {
                 + group.name().substring(1) + ": " + group.purpose();
     }
 
-    /** As GitHub makes them of headings. */
+    /** Returns the link anchor that GitHub generates for a Markdown heading. */
     private static String anchor(String heading) {
         return heading.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9 -]", "").replace(' ', '-');
     }
@@ -111,7 +114,7 @@ final class CommandsPageTest {
         command.subcommands().values().forEach(each -> command(each.getCommandSpec()));
     }
 
-    /** Words for the command first, then its options. */
+    /** Appends a Markdown table of a command's positional parameters, followed by its options. */
     private void options(CommandSpec command, boolean isRoot) {
         List<String[]> rows = new ArrayList<>();
         for (PositionalParamSpec each : command.positionalParameters()) {

@@ -1,8 +1,11 @@
 package org.teavm.classlib.java.util.zip;
 
-/** {@link java.util.zip.CRC32C} for the browser: the compiler finds a class that its library lacks under this name. */
+/**
+ * An implementation of {@link java.util.zip.CRC32C} for the browser build. TeaVM's class library does not include that
+ * class, and the TeaVM compiler looks for a substitute under this package and class name.
+ */
 public final class TCRC32C {
-    /** Castagnoli's, with its bits reversed. */
+    /** The CRC-32C (Castagnoli) polynomial in bit-reversed form. */
     private static final int POLYNOMIAL = 0x82f63b78;
 
     private static final int[] TABLE = new int[256];
