@@ -2,7 +2,10 @@ package kvctl.cli.command.shard;
 
 import picocli.CommandLine.Option;
 
-/** Of the commands that move shards. */
+/**
+ * The {@code --yes} option of the commands that migrate shards, which skips the check that the affected groups have a
+ * quorum.
+ */
 final class AnywayOption {
     @Option(
             names = {"-y", "--yes"},

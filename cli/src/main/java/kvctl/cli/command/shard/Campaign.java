@@ -15,6 +15,7 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/** The {@code campaign} command, which forces the given replicas of a group to start a Raft election immediately. */
 @Command(
         name = "campaign",
         header = "Make followers stand for election now.",

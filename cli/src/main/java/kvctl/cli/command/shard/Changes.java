@@ -22,7 +22,11 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Option;
 
-/** What join, leave and move have in common: plan, make the change, say what came of it, follow the moves. */
+/**
+ * Runs a cluster reconfiguration for commands such as {@code join}, {@code leave} and {@code move}: it plans or submits
+ * the change, prints the result and follows the migrations. As a picocli mixin it also provides the options that these
+ * commands share.
+ */
 final class Changes {
     @Option(names = "--plan", description = "Only show what would move.")
     private boolean plan;
@@ -45,11 +49,12 @@ final class Changes {
     }
 
     /**
-     * Has a change decided that says what is to be different, and tells of it.
+     * Submits a change that is relative to the current configuration, such as adding a group, to the controller and
+     * prints the result.
      *
-     * @param verb the command's name
-     * @param what the words that say what is to change
-     * @param anyway also if a group that gives or takes shards has lost its majority
+     * @param commandName the name of the command
+     * @param args the arguments that describe the change
+     * @param skipQuorumCheck whether to proceed even if the source or target group of a migration has lost its quorum
      */
     int run(Shell shell, String verb, String what, Change change, boolean anyway) {
         checkOptions();
@@ -61,8 +66,10 @@ final class Changes {
     }
 
     /**
-     * The same for a change that names all replicas of a group. It is made of a map and would undo what was decided since
-     * then, so it holds for that map's configuration only. If another change was faster, it is made anew.
+     * Submits a change that lists all replicas of a group, and prints the result. The change is computed from a shard
+     * map and would undo anything committed since then, so it is conditional on that map's configuration number. If a
+     * concurrent change wins, the change is recomputed from the new map and retried, unless the user passed
+     * {@code --expect}.
      */
     int run(Shell shell, String verb, String what, Function<ShardMap, Change> change) {
         checkOptions();
@@ -86,13 +93,19 @@ final class Changes {
         return tell(shell, verb, decided, true);
     }
 
-    /** For a change that was made before: it changes nothing, and waits for what is still on its way. */
+    /**
+     * Reports that the requested change is already part of the configuration. Nothing is submitted, but the command can
+     * still wait for replica changes that are in progress.
+     */
     int already(Shell shell, String verb, Configuration now) {
         checkOptions();
         return tell(shell, verb, new Response.Reconfigured(now, now, "Already done; nothing changed."), true);
     }
 
-    /** Whether the user wants the change from one configuration only, and not just what it leads to. */
+    /**
+     * Returns whether the user passed {@code --expect}, in which case the change must start from that configuration and
+     * it is not enough that the desired result already holds.
+     */
     boolean isExpecting() {
         return expect != null;
     }
@@ -131,7 +144,7 @@ final class Changes {
         return change instanceof Change.Place || change instanceof Change.Spread;
     }
 
-    /** Waits until every group has the replicas that it is to have, and all of them vote. */
+    /** Waits until every group has its assigned replicas and all of them are voters. */
     private static void awaitReplicas(Shell shell) {
         long startNs = shell.time().nowNs();
         int left = -1;
@@ -147,7 +160,10 @@ final class Changes {
                 + Durations.text((shell.time().nowNs() - startNs) / 1_000_000));
     }
 
-    /** A row for each group whose nodes change; what becomes of the controller is in the line below. */
+    /**
+     * Prints the plan for a replica change, with one row for each data group whose nodes change. Changes to the
+     * controller group appear only in the explanation below the rows.
+     */
     private static int showReplicas(Shell shell, Response.Reconfigured plan) {
         List<ShardMap.Node> nodes = shell.connection().freshMap().nodes();
         try (Rows rows = shell.rows("plan", Column.text("group"), Column.text("from"), Column.text("to"))) {
@@ -189,7 +205,7 @@ final class Changes {
         }
     }
 
-    /** One row per move, and what they come to. */
+    /** Prints the plan for a shard change, with one row per migration followed by the totals. */
     private static int showPlan(Shell shell, Response.Reconfigured plan) {
         List<Configuration.Move> moves = plan.before().movesTo(plan.after());
         ShardsView view = moves.isEmpty() ? null : shell.connection().ask(ShardsView::ask);
@@ -224,7 +240,10 @@ final class Changes {
         return 0;
     }
 
-    /** Beside the rows; JSON has it in itself. */
+    /**
+     * Prints the totals and the explanation of a plan after its rows. JSON output is skipped because it already has
+     * them as fields.
+     */
     private static void total(Shell shell, Response.Reconfigured plan, int moves, List<ShardStatus> known) {
         if (shell.settings().format() == Format.JSON) {
             return;
@@ -256,7 +275,7 @@ final class Changes {
         return group == null ? null : group.name();
     }
 
-    /** {@code 1 shard}, {@code 6 shards}. */
+    /** Formats a number of shards, for example {@code 1 shard} or {@code 6 shards}. */
     static String shards(int count) {
         return Words.count(count, "shard");
     }

@@ -17,14 +17,17 @@ import kvctl.text.Durations;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** A join that is watched: which shards travel, when each sets out, and when the new group serves it. */
+/**
+ * The {@code explain join} command, which adds a group and reports which shards migrate, when each migration starts and
+ * when the new group begins to serve the shard.
+ */
 @Command(
         header = "Add a group as 'join' does, and show which shards move there, and when.",
         footer = {"  Add a group:", "    kvctl explain join g3 n1 n2 n3"})
 final class ExplainJoin implements Callable<Integer> {
     private static final long LOOK_MS = 10;
 
-    /** Most joins are done by then. */
+    /** How long to wait before reporting what the migrations are waiting for. Most joins finish sooner. */
     private static final long PATIENCE_MS = 2_000;
 
     private final Shell shell;
@@ -36,7 +39,10 @@ final class ExplainJoin implements Callable<Integer> {
     private long startNs;
     private String said = "";
 
-    /** How far one shard is, in ms since the join was asked for; null until it is so far. */
+    /**
+     * The size and timing of one shard's migration. Times are in milliseconds since the join was requested, and are
+     * null until the migration reaches that point.
+     */
     private static final class Travel {
         private Long keys;
         private Long bytes;

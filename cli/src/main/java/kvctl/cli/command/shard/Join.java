@@ -21,6 +21,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/** The {@code join} command, which adds replica groups to the cluster so that they take over a share of the shards. */
 @Command(
         name = "join",
         header = "Add a group of nodes; it takes over its share of the shards.",
@@ -89,7 +90,10 @@ public final class Join implements Callable<Integer> {
                 && Set.copyOf(group.nodeIds()).equals(Set.copyOf(wanted.nodeIds()));
     }
 
-    /** What these words ask for, if it can be done now. */
+    /**
+     * Parses the arguments into a join request. Unless {@code --yes} or {@code --plan} is given, also checks that each
+     * new group would have a quorum.
+     */
     Change.Join groups(List<String> named) {
         ShardMap map = shell.connection().freshMap();
         List<Change.NewGroup> groups = groups(map, named);
@@ -103,7 +107,10 @@ public final class Join implements Callable<Integer> {
         shell.note("Group '" + group.name() + "' has only one node: if that node is lost, so are the group's keys.");
     }
 
-    /** Shards given to a group that can't take them can't be given to another one, either, until it can. */
+    /**
+     * Rejects a new group unless a majority of its nodes respond. Shards assigned to a group that cannot accept them
+     * cannot be reassigned until that group is available.
+     */
     private static void requireQuorums(List<Change.NewGroup> groups, ClusterView view) {
         for (Change.NewGroup group : groups) {
             List<String> silent = group.nodeIds().stream()
@@ -159,7 +166,10 @@ public final class Join implements Callable<Integer> {
                 .toList();
     }
 
-    /** Behind a group's name, a mistyped node looks like one more group without nodes. */
+    /**
+     * Rejects a group that has no nodes or lists a node twice. A mistyped node name is parsed as another group without
+     * nodes, so a name that resembles a node is reported as an unknown node.
+     */
     private static void check(String name, List<Integer> ids, Map<String, Integer> nodes, String known) {
         if (ids.isEmpty()) {
             boolean looksLikeOne = Words.nearest(name, nodes.keySet()) != null;

@@ -12,6 +12,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
+/** The {@code leave} command, which removes replica groups after migrating their shards to the remaining groups. */
 @Command(
         name = "leave",
         header = "Remove a group; its shards move to the other groups first.",
@@ -27,7 +28,7 @@ import picocli.CommandLine.Parameters;
             "    kvctl leave g2 g3 --wait"
         })
 public final class Leave implements Callable<Integer> {
-    /** Configurations in which a group is looked for that is not there. */
+    /** How many recent configurations are searched for a group that is not in the current one. */
     private static final int RECENT = 20;
 
     private final Shell shell;
@@ -57,7 +58,10 @@ public final class Leave implements Callable<Integer> {
         return changes.run(shell, "leave", String.join(" ", names), new Change.Leave(names), anyway.yes);
     }
 
-    /** One that never was is a mistyped one. */
+    /**
+     * Returns whether the group was part of a recent configuration. This distinguishes a repeated {@code leave} from a
+     * mistyped group name.
+     */
     private boolean hasLeft(String name) {
         long newest = shell.connection().configuration(0).configuration().number();
         for (long number = newest - 1; number > Math.max(0, newest - RECENT); number--) {
@@ -68,7 +72,11 @@ public final class Leave implements Callable<Integer> {
         return false;
     }
 
-    /** @throws UserException if no group of that name can own shards */
+    /**
+     * Checks that the name refers to a data group, that is, one that can own shards.
+     *
+     * @throws UserException if there is no such group or it is the controller group
+     */
     static void check(ShardMap map, String name) {
         List<String> known = map.dataGroups().stream().map(ShardMap.Group::name).toList();
         if (known.contains(name)) {

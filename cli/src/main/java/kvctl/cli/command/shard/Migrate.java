@@ -11,6 +11,7 @@ import kvctl.protocol.SizeText;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/** The {@code migrate} command, whose subcommands pause, resume and throttle all shard migrations. */
 @Command(
         name = "migrate",
         header = "Pause, resume or slow down the moves of shards.",
@@ -24,7 +25,10 @@ import picocli.CommandLine.Parameters;
             "    kvctl migrate resume"
         })
 public final class Migrate {
-    /** A change of pace has nothing to tell but that it is done. */
+    /**
+     * Confirms that migrations were paused, resumed or throttled. There is no other result, so the default output is
+     * only an "ok" line on a terminal.
+     */
     private static int done(Shell shell, Boolean paused, Long bytesPerS, String text) {
         Format format = shell.settings().format();
         if (format == Format.AUTO || format == Format.RAW) {

@@ -12,6 +12,7 @@ import kvctl.protocol.ShardStatus;
 import kvctl.protocol.SizeText;
 import picocli.CommandLine.Command;
 
+/** The {@code migrations} command, which lists the shard migrations in progress with their phase and transfer rate. */
 @Command(
         name = "migrations",
         header = "Show the shards that are moving to another group.",
@@ -105,7 +106,10 @@ public final class Migrations implements Callable<Integer> {
         return copying ? "copying" : "waiting";
     }
 
-    /** For humans only: what the rows do not say. */
+    /**
+     * Prints notes that the rows do not convey: that no shard is migrating, or that migrations are paused or throttled.
+     * Prints nothing unless standard error is a terminal.
+     */
     private void tell(ShardMap map) {
         if (!shell.console().errIsTty()) {
             return;

@@ -9,6 +9,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
+/** The {@code move} command, which migrates one shard to a given group. */
 @Command(
         name = "move",
         header = "Move one shard to a group of your choice.",

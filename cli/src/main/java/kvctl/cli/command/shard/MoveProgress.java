@@ -18,18 +18,21 @@ import kvctl.protocol.SizeText;
 import kvctl.text.Durations;
 
 /**
- * Follows the moves of one configuration on standard error until the last is done: on a terminal with a bar that is
- * redrawn, elsewhere with a line for each step.
+ * Displays the progress of one configuration's shard migrations on standard error until all have finished. A terminal
+ * gets a progress bar that is redrawn in place; other output gets one line per step.
  */
 final class MoveProgress {
     private static final long STEP_MS = 150;
     private static final long SILENCE_MS = 30_000;
     private static final int BAR = 24;
 
-    /** Most shards are through by then, and most elections. */
+    /** How long progress must stall before the reason is reported. Most migrations and most elections finish sooner. */
     private static final long PATIENCE_MS = 1_000;
 
-    /** Of the newest look; pieces come in bursts, and a rate that jumps can't be read. */
+    /**
+     * Weight of the latest sample in the moving average of the transfer rate. Chunks arrive in bursts, so an unsmoothed
+     * rate would be unreadable.
+     */
     private static final double WEIGHT = 0.1;
 
     private final Shell shell;
@@ -57,7 +60,11 @@ final class MoveProgress {
         this.moves = change.before().movesTo(change.after());
     }
 
-    /** Returns when all is done. @throws KvException if the controller has not answered for a while */
+    /**
+     * Displays progress until all migrations have finished.
+     *
+     * @throws KvException if the controller does not respond for {@code UNRESPONSIVE_TIMEOUT_MS}
+     */
     void follow() {
         if (moves.isEmpty()) {
             return;
@@ -73,7 +80,12 @@ final class MoveProgress {
         say(Changes.shards(moves.size()) + " moved in " + time);
     }
 
-    /** Looks every so often until all has moved. @throws KvException if nobody has answered for a while */
+    /**
+     * Polls {@code isDone} every {@code intervalMs} until it reports that the migrations have finished, retrying
+     * transient errors.
+     *
+     * @throws KvException if the cluster does not respond for {@code UNRESPONSIVE_TIMEOUT_MS}
+     */
     static void await(Shell shell, long everyMs, Supplier<Boolean> isDone) {
         try {
             shell.poll(
@@ -118,7 +130,10 @@ final class MoveProgress {
                 waitsFor));
     }
 
-    /** Once: what is paused, or waits for a group without a leader, may do so for ever. */
+    /**
+     * Reports, at most once, why the migrations have stalled. A migration that is paused or is waiting for a group
+     * without a leader may never finish.
+     */
     private void tellWhyNothingMoves(int done) {
         if (done != doneBefore) {
             doneBefore = done;
@@ -142,7 +157,10 @@ final class MoveProgress {
                 });
     }
 
-    /** What has arrived since the last looks; a shard that is through is not counted any more. */
+    /**
+     * Updates the smoothed transfer rate from the bytes copied since the previous poll. Shards that have finished
+     * migrating are no longer counted.
+     */
     private void rate(ShardsView view) {
         long nowNs = shell.time().nowNs();
         Map<Integer, Long> now = view.copied();

@@ -15,6 +15,10 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/**
+ * The {@code query} command, which prints the groups, nodes and shard assignment of the current or an earlier
+ * configuration.
+ */
 @Command(
         name = "query",
         header = "Show a configuration: the groups, their nodes and their shards.",

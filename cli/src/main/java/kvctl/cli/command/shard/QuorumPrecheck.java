@@ -16,8 +16,9 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * The groups that give or take shards in a change. One that has lost its majority can do neither, and until its shards have
- * moved the controller refuses every other change.
+ * Checks, before a configuration change is submitted, that the source and target groups of its migrations have a
+ * quorum. A group without a quorum can neither send nor receive shards, and the controller rejects every other change
+ * until those shards have migrated.
  */
 final class QuorumPrecheck {
     private static final long STEP_MS = 100;
@@ -25,11 +26,12 @@ final class QuorumPrecheck {
     private QuorumPrecheck() {}
 
     /**
-     * Waits for those that have no leader, as long as an election may take.
+     * Requires that all groups affected by the change can serve writes. Waits at least as long as an election may take
+     * for groups that have no leader.
      *
-     * @param change what is to be done
-     * @param expected number of the newest configuration; 0: any
-     * @throws UserException if one still has none
+     * @param change the change that is about to be submitted
+     * @param expected the expected number of the newest configuration, or 0 for any
+     * @throws UserException if an affected group is still unavailable after the wait
      */
     static void require(Shell shell, Change change, long expected) {
         Response.Reconfigured plan = plan(shell, change, expected);
@@ -56,7 +58,10 @@ final class QuorumPrecheck {
         }
     }
 
-    /** Null if it is refused: the change itself says why then, or first that its sender may not ask for it. */
+    /**
+     * Returns the controller's plan for the change, or null if the controller rejects it. Submitting the change then
+     * reports the reason, or an authorization error, which takes precedence.
+     */
     private static Response.Reconfigured plan(Shell shell, Change change, long expected) {
         try {
             return shell.connection().plan(change, expected);
@@ -70,7 +75,10 @@ final class QuorumPrecheck {
         }
     }
 
-    /** Those that can't write now. Groups that are yet to join are not in the map. */
+    /**
+     * Returns those of the given groups that cannot serve writes now. Groups that have not joined yet are not in the
+     * shard map and are therefore skipped.
+     */
     private static List<FaultTolerance> waiting(Shell shell, Set<Integer> groupIds) {
         ClusterView view = shell.connection().view(shell.connection().map());
         return view.map().dataGroups().stream()
@@ -81,7 +89,10 @@ final class QuorumPrecheck {
                 .toList();
     }
 
-    /** Its nodes are those that it is to have. Until they have everything, others vote in their place. */
+    /**
+     * Returns whether one of the group's assigned nodes is still copying its data. The shard map lists the target
+     * membership, and until the new replicas have caught up, the old ones vote in their place.
+     */
     private static boolean isCopying(ClusterView view, ShardMap.Group group) {
         return group.nodeIds().stream()
                 .map(view::node)

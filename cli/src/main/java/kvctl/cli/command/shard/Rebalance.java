@@ -9,6 +9,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
+/** The {@code rebalance} command, which distributes the replicas of all groups evenly over the nodes. */
 @Command(
         name = "rebalance",
         header = "Spread the replicas of all groups evenly over the nodes.",

@@ -16,6 +16,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/** The {@code replica} command, whose subcommands add, remove and move the replicas of a group. */
 @Command(
         name = "replica",
         header = "Add, remove or move the replicas of a group.",
@@ -31,7 +32,11 @@ import picocli.CommandLine.Parameters;
             "    kvctl replica move g1 n1 n4"
         })
 public final class Replica {
-    /** @throws UserException if there is no such group */
+    /**
+     * Returns the group with the given name, which may be the controller group.
+     *
+     * @throws UserException if there is no such group
+     */
     static ShardMap.Group group(ShardMap map, String name) {
         ShardMap.Group group = map.group(name);
         if (group == null) {
@@ -47,7 +52,10 @@ public final class Replica {
         return NodeSelector.named(map, name).nodeId();
     }
 
-    /** What the three have in common. */
+    /**
+     * Base class of {@code replica add}, {@code replica remove} and {@code replica move}, which differ only in how they
+     * compute the group's new nodes.
+     */
     private abstract static class Placing implements Callable<Integer> {
         final Shell shell;
 
@@ -61,7 +69,7 @@ public final class Replica {
             this.shell = shell;
         }
 
-        /** The nodes that the group is to have. */
+        /** Returns the ids of the nodes that should host the group's replicas after the change. */
         abstract List<Integer> place(ShardMap map, ShardMap.Group group);
 
         abstract String verb();
@@ -187,7 +195,8 @@ public final class Replica {
             List<Integer> next = new ArrayList<>(group.nodeIds());
             int toId = node(map, to);
             boolean hadOne = next.remove((Integer) node(map, from));
-            if (hadOne == next.contains(toId)) { // Neither as it is to be, nor as it was before.
+            if (hadOne == next.contains(toId)) {
+                // Reject if both nodes or neither have a replica: the move is then neither possible nor already done.
                 throw new UserException(
                         ExitCode.CONFLICT,
                         (hadOne ? to : from) + " has " + (hadOne ? "a" : "no") + " replica of " + group.name()

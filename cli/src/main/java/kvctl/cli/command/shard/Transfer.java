@@ -10,6 +10,7 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/** The {@code transfer} command, which transfers the Raft leadership of a group to another of its replicas. */
 @Command(
         name = "transfer",
         header = "Make another node the leader of a group.",

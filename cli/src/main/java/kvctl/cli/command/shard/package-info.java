@@ -1,5 +1,7 @@
 /**
- * Changes of who has what: {@code join leave move} of groups and shards, {@code replica rebalance transfer} of nodes; {@code
- * migrations} and {@code migrate} follow and steer the moves, and {@code query} shows each configuration.
+ * Commands that change where shards, replicas and leaders are placed. {@code join}, {@code leave} and {@code move}
+ * assign shards to groups; {@code replica}, {@code rebalance} and {@code transfer} assign replicas and leadership to
+ * nodes. {@code migrations} and {@code migrate} monitor and control shard migrations, and {@code query} shows any
+ * numbered configuration.
  */
 package kvctl.cli.command.shard;
