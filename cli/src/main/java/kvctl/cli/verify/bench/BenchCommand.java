@@ -25,7 +25,7 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** {@code kvctl bench}: measures the cluster under load. */
+/** Implements {@code kvctl bench}, which measures the cluster's throughput and latency under load. */
 @Command(
         name = "bench",
         header = "Measure throughput, latency and the longest pause under load.",
@@ -62,7 +62,10 @@ public final class BenchCommand implements Callable<Integer> {
     private static final long STATUS_MS = 500;
     private static final long SECOND_NS = TimeUnit.SECONDS.toNanos(1);
 
-    /** For answers after the end; requests time out by themselves before that. */
+    /**
+     * Extra time to wait for in-flight requests after the load stops. Requests time out on their own before it has
+     * passed.
+     */
     private static final long GRACE_MS = 5_000;
 
     private final Shell shell;
@@ -77,7 +80,11 @@ public final class BenchCommand implements Callable<Integer> {
     @Mixin
     private final AckOption ack = new AckOption();
 
-    /** @param subject opens the cluster to measure */
+    /**
+     * Creates the command.
+     *
+     * @param clusterFactory connects to the cluster to measure
+     */
     public BenchCommand(Shell shell, Supplier<SystemUnderTest> subject) {
         this.shell = shell;
         this.subject = subject;
@@ -103,7 +110,7 @@ public final class BenchCommand implements Callable<Integer> {
                     options.report == null ? null : new TimeSeries(shell.time().nowNs());
             try (ClusterMonitor lookout = course == null ? null : new ClusterMonitor(cluster)) {
                 Load load = Load.start(plan, keys, open, shell.time(), course);
-                // What is due in the last moment may have to wait, too.
+                // In an open-loop run, requests scheduled just before the end may still be waiting for a free client.
                 long waitMs = plan.isOpen() && plan.durationMs() > 0 ? GRACE_MS : 0;
                 run(load, plan.durationMs() + waitMs, stop, true);
                 BenchResult figures = load.statistics().figures(shell.time().nowNs());
@@ -146,7 +153,11 @@ public final class BenchCommand implements Callable<Integer> {
         }
     }
 
-    /** @return false if it could not be written */
+    /**
+     * Writes the HTML report.
+     *
+     * @return false if the file could not be written
+     */
     private boolean writePage(List<String> settings, BenchResult figures, TimeSeries course, Timeline timeline) {
         course.close();
         List<Incident> incidents = Incident.of(timeline, course);
@@ -155,7 +166,7 @@ public final class BenchCommand implements Callable<Integer> {
         return ResultFile.write(shell, "The report", options.report, file -> Files.writeString(file, page.text()));
     }
 
-    /** Null: no node answers. */
+    /** Returns the status of the first node that responds, or null if none does. */
     private NodeStatus node(KvClient client, ShardMap map) {
         for (ShardMap.Node node : map.nodes()) {
             try {
@@ -163,13 +174,18 @@ public final class BenchCommand implements Callable<Integer> {
                 shell.time().join(asked);
                 return client.await(asked);
             } catch (KvException e) {
-                // The next one, then.
+                // Try the next node.
             }
         }
         return null;
     }
 
-    /** @param ms 0: until all requests are answered */
+    /**
+     * Lets the load generator run, optionally printing progress every second, then stops it and waits for in-flight
+     * requests.
+     *
+     * @param durationMs how long to run, or 0 to run until all requests have completed
+     */
     private void run(Load load, long ms, StopSignal stop, boolean tell) throws InterruptedException {
         long beginNs = shell.time().nowNs();
         long seconds = 0;
@@ -222,7 +238,9 @@ public final class BenchCommand implements Callable<Integer> {
                 : figures.all().count() == 0;
         boolean ends = failed && !stop.isAsked() && statistics.lastFailure() != null;
         if (plan.fill()
-                || !ends) { // One failure may stand for all if nothing succeeded, but not for some keys of many.
+                || !ends) {
+                    // If nothing succeeded, the exception thrown below is enough. A fill may have failed for only some
+                    // keys, so it always prints the counts.
             tellFailures("failed: ", statistics);
         }
         if (ends) {

@@ -1,15 +1,16 @@
 /**
- * {@code kvctl bench}: a load on a cluster by real clients, and what it measured.
+ * The command {@code kvctl bench}, which generates load with real clients and reports throughput and latency.
  *
- * <p>Without a rate the load is closed: each of the N clients sends its next request when the last one is answered, so
- * a slow cluster is asked less, and a pause shows as one slow answer per client and as the longest gap. With
- * {@code --rate} it is open: requests are due at fixed times, wait if all clients are busy, and their latency counts
- * from when they were due, so a pause shows as thousands of slow answers. The clients are chains of futures on a few
- * connections, and none has a thread.
+ * <p>By default the load is closed-loop: each of the N clients sends its next request when the previous one completes.
+ * A slow cluster therefore receives fewer requests, and a stall appears as one slow response per client and as the
+ * longest gap. With {@code --rate} the load is open-loop: requests are scheduled at fixed times and queue up if all
+ * clients are busy. Their latency is measured from the scheduled time, so a stall appears as thousands of slow
+ * responses. Clients have no threads of their own; they are chains of futures that share a few connections.
  *
- * <p>Read {@link kvctl.cli.verify.bench.BenchCommand}, then {@code Load} (the clients), {@code Workload} and {@code KeySpace}
- * (what is sent to which keys), {@code Statistics} (what is counted how) and {@code Report}. For the page of
- * {@code --report} {@code TimeSeries} keeps the load over time, and {@code Incident} finds in it what faults, elections and
- * moves did to writes. The statistics get their times as arguments.
+ * <p>Start with {@link kvctl.cli.verify.bench.BenchCommand}, then read {@link Load} (the clients), {@link Workload} and
+ * {@link KeySpace} (the request mix and the keys), {@link Statistics} (the measurements) and {@link Report} (the
+ * output). For the HTML report of {@code --report}, {@link TimeSeries} records the load over time, and {@link Incident}
+ * uses it to determine how faults, elections and shard migrations delayed writes. The statistics classes take
+ * timestamps as arguments and do not read a clock.
  */
 package kvctl.cli.verify.bench;

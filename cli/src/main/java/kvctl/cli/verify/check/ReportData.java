@@ -16,12 +16,13 @@ import kvctl.cli.core.output.PageText;
 import kvctl.cli.verify.workload.Timeline;
 
 /**
- * What the script of a report draws, as JSON that may stand in HTML, no longer than a number of bytes: the operations
- * of the key that the verdict stands on, the timeline and the load over time come first, then other keys, each whole,
- * those with failures first.
+ * Builds the JSON data that the script of the HTML check report draws. The JSON is safe to embed in HTML and stays
+ * within a size limit. The timeline, the operation counts over time and the operations on the verdict's key have
+ * priority. Other keys follow as space permits, each with all its operations, starting with keys that have failed or
+ * unknown operations.
  */
 final class ReportData {
-    /** Characters of a value, beyond which its middle is left out. */
+    /** Values with more characters than this are abbreviated in the middle. */
     static final int VALUE_CHARS_MAX = 200;
 
     private static final int KEYS_MAX = 5_000;
@@ -50,7 +51,7 @@ final class ReportData {
         }
     }
 
-    /** What {@link #json} had to leave out, one sentence each. */
+    /** Returns one sentence for each kind of data that {@link #json} had to omit. */
     List<String> leftOut() {
         return leftOut;
     }
@@ -93,7 +94,10 @@ final class ReportData {
         return PageText.data(json.close(']'));
     }
 
-    /** Operations that were answered, failed and are unknown, per stretch of time; the unknown stand at their call. */
+    /**
+     * Returns, as JSON, the number of successful, failed and unknown operations in each time bucket. An operation
+     * without a response is counted at its invocation time.
+     */
     private String load() {
         long bucketNs = Math.max(BUCKET_NS, span.lengthNs() / BUCKETS_MAX / BUCKET_NS * BUCKET_NS + BUCKET_NS);
         if (span.lengthNs() < 20 * BUCKET_NS) {
@@ -138,7 +142,7 @@ final class ReportData {
         return faults + "," + leaders + "," + owners;
     }
 
-    /** Writes one row of a kind. */
+    /** Writes one timeline entry, such as a fault or a leader's term, as the elements of a JSON array. */
     private interface RowWriter<T> {
         void write(Json json, T row);
     }
@@ -161,7 +165,10 @@ final class ReportData {
         return "\"" + name + "\":[" + String.join(",", written) + "]";
     }
 
-    /** The key that matters: all of it, or what is nearest to the window. */
+    /**
+     * Returns, as JSON, the operations on the verdict's key. If they do not all fit, those closest to the failing
+     * window are included.
+     */
     private String focus(List<Operation> operations) {
         long centreNs = window.isEmpty() ? span.fromNs() : window.fromNs() / 2 + window.toNs() / 2;
         List<Operation> nearest = operations.stream()
@@ -223,7 +230,7 @@ final class ReportData {
         return operations.stream().allMatch(op -> op.outcome() == Operation.Outcome.DONE);
     }
 
-    /** Every so manieth operation of a key that is too much alone. */
+    /** Returns, as JSON, every n-th operation on a key whose operations alone exceed the size limit. */
     private String sample(List<Operation> operations) {
         long bytes = operations.stream().mapToLong(this::bytes).sum();
         int every = (int) (bytes / Math.max(1, roomBytes - 2_000)) + 1;
@@ -256,7 +263,10 @@ final class ReportData {
         return PageText.data(json).length() + 1;
     }
 
-    /** The script knows these by their places. */
+    /**
+     * Writes an operation as a JSON array. The report's script reads the elements by position, so their order must not
+     * change.
+     */
     private void operation(Json json, Operation op, int charsMax) {
         Consumer<String> text = value -> json.text(value == null ? null : PageText.shown(value, charsMax));
         json.open('[').number(op.process()).number(op.kind().ordinal());

@@ -12,20 +12,21 @@ import kvctl.cli.core.output.PageText;
 import kvctl.cli.verify.workload.Timeline;
 
 /**
- * A verdict as one HTML page: what was violated first, then the whole run, faults, leaders and shards on one time axis.
- * It needs no network and no other file, and says the essentials without JavaScript too. Stateless.
+ * Renders the result of a check as a self-contained HTML report. The report shows the violation first, then the
+ * operations, faults, leaders and shard owners of the whole run on one timeline. It needs no network access, and the
+ * essential information is readable without JavaScript. This class is stateless.
  */
 final class ReportPage {
-    /** A page opens at once, and can be sent to others, whatever the length of the run. */
+    /** Size limit of the HTML report, so that it opens quickly and is easy to share however long the run was. */
     static final int BYTES_MAX = 3_000_000;
 
     private ReportPage() {}
 
     /**
-     * Writes the page, over one that is there.
+     * Writes the HTML report to a file, replacing any existing file.
      *
-     * @param timeline null if nothing is known but the history
-     * @throws IOException if the file can't be written
+     * @param timeline the cluster events during the run, or null if only the history is available
+     * @throws IOException if the file cannot be written
      */
     static void write(Path file, Verdict verdict, History history, Timeline timeline, String title) throws IOException {
         Files.writeString(file, page(verdict, history, timeline, title));

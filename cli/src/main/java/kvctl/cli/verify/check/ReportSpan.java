@@ -7,9 +7,10 @@ import kvctl.check.Operation;
 import kvctl.cli.verify.workload.Timeline;
 
 /**
- * The time that a report shows.
+ * The time range that a check report covers.
  *
- * @param originNs what it calls 0: the beginning of the load, or of a history that has nothing else
+ * @param originNs the time that the report displays as zero: the start of the workload or, without a timeline, of the
+ *     first operation
  */
 record ReportSpan(long originNs, long fromNs, long toNs) {
     private static final Pattern TIMES = Pattern.compile("\\[(-?\\d{1,18})\\.\\.(-?\\d{1,18}|)]$");
@@ -31,12 +32,15 @@ record ReportSpan(long originNs, long fromNs, long toNs) {
         return toNs - fromNs;
     }
 
-    /** From what the report calls 0. */
+    /** Converts a timestamp to nanoseconds since the report's time origin. */
     long since(long timeNs) {
         return timeNs - originNs;
     }
 
-    /** An operation as text, with its times as reports tell them. */
+    /**
+     * Replaces the raw timestamps at the end of an operation's description with formatted times relative to the
+     * report's origin.
+     */
     String told(String operation) {
         Matcher times = TIMES.matcher(operation);
         if (!times.find()) {

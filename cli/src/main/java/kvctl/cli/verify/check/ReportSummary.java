@@ -12,11 +12,13 @@ import kvctl.cli.core.output.PageText;
 import kvctl.cli.verify.workload.Timeline;
 
 /**
- * The parts of a report that are there without JavaScript: the verdict with its counts, and the failing window as a
- * table.
+ * Renders the parts of the HTML check report that are readable without JavaScript: the verdict with its statistics, and
+ * a table of the failing window (the smallest set of operations that shows the violation).
  */
 final class ReportSummary {
-    /** What was broken or moved so long before the window may have to do with it. */
+    /**
+     * Faults, elections and shard migrations up to this long before the failing window are listed as possible causes.
+     */
     private static final long BEFORE_NS = 1_000_000_000;
 
     private static final int AROUND_MAX = 12;
@@ -89,7 +91,7 @@ final class ReportSummary {
         return String.format(Locale.ROOT, "%,d", number);
     }
 
-    /** The failing window as a section; nothing if there is none. */
+    /** Renders the HTML section for the failing window, or returns an empty string if there is no violation. */
     String window() {
         if (window.isEmpty()) {
             return "";
@@ -153,7 +155,10 @@ final class ReportSummary {
         out.append("<td>").append(PageText.html(text));
     }
 
-    /** What else happened at that time. */
+    /**
+     * Appends the list of faults, elections and shard migrations that happened during or shortly before the failing
+     * window.
+     */
     private void around(StringBuilder out) {
         if (timeline == null) {
             return;
@@ -188,7 +193,8 @@ final class ReportSummary {
     }
 
     /**
-     * Groups with two leaders at once while the window lasts: one of them does not know yet that it is none any more.
+     * Adds an event for each group that had two leaders at the same time during the failing window. This happens when
+     * the old leader has not yet learned that it was deposed.
      */
     private void rivals(List<Event> events) {
         List<Timeline.Lead> near = timeline.leaders().stream()
@@ -210,7 +216,7 @@ final class ReportSummary {
 
     private record Event(long atNs, String text) {}
 
-    /** Lines as a list; nothing if there are none. */
+    /** Renders the lines as an HTML list, or returns an empty string if there are none. */
     static String list(List<String> lines) {
         StringBuilder out = new StringBuilder();
         for (String line : lines) {

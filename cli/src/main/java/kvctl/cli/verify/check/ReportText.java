@@ -4,11 +4,11 @@ import java.util.Locale;
 import kvctl.check.Operation;
 import kvctl.cli.core.output.PageText;
 
-/** Words of a report: what was called and answered, and when. Stateless. */
+/** Formats operations, their results and timestamps as text for the check report. This class is stateless. */
 final class ReportText {
     private ReportText() {}
 
-    /** A moment, from the beginning of the run, in the unit that suits the run. */
+    /** Formats a time relative to the start of the run, in a unit that suits the length of the run. */
     static String moment(long ns, long runNs) {
         if (runNs < 1_000_000) {
             return String.format(Locale.ROOT, "%,d ns", ns);
@@ -18,14 +18,14 @@ final class ReportText {
                 : String.format(Locale.ROOT, "%.6f s", ns / 1e9);
     }
 
-    /** What was called: {@code cas v3 "x"}. */
+    /** Formats an operation's type and arguments, for example {@code cas v3 "x"}. */
     static String call(Operation op, int charsMax) {
         String argument = op.argument() == null ? "" : " " + quoted(op.argument(), charsMax);
         String expected = expected(op, charsMax);
         return op.kind().name().toLowerCase(Locale.ROOT) + (expected == null ? "" : " " + expected) + argument;
     }
 
-    /** What a cas expects; null for others. */
+    /** Formats the version or value that a CAS operation expects, or returns null for other operations. */
     static String expected(Operation op, int charsMax) {
         if (op.kind() != Operation.Kind.CAS) {
             return null;
@@ -34,7 +34,7 @@ final class ReportText {
         return value == null ? "v" + op.call().expectedVersion() : quoted(value, charsMax);
     }
 
-    /** What was answered: {@code "x" v7}. */
+    /** Formats an operation's result, for example {@code "x" v7}. */
     static String answer(Operation op, int charsMax) {
         if (op.outcome() != Operation.Outcome.DONE) {
             return op.outcome() == Operation.Outcome.FAILED ? "failed" : "unknown";

@@ -12,22 +12,30 @@ import kvctl.check.Operation;
 import kvctl.check.Verdict;
 
 /**
- * The operations that show a violation, as a report lists them: those of the longest order that explains the answers,
- * the one that can't follow, then the others of the window.
+ * The operations that demonstrate a violation, in the order in which the report lists them: first the longest valid
+ * linearization, then the operation that cannot follow it, then the remaining operations of the failing window.
  *
- * @param all operations there are, more than {@code rows} if there are too many to look at
+ * @param totalOperations the number of operations in the window, which exceeds the size of {@code rows} if the list was
+ *     truncated
  */
 record ReportWindow(List<Row> rows, int all) {
-    /** More than anybody looks at; only a key that could not be cut has as many. */
+    /**
+     * Limit on the operations listed in the report. It is reached only if a key's history could not be reduced to a
+     * small window.
+     */
     static final int ROWS_MAX = 200;
 
     private static final int STEPS_MAX = 150;
 
     /**
-     * @param step place in the order from 1 on; {@link #NOWHERE}
-     * @param stuck the one that can't follow
-     * @param unused it was answered, but its answer reaches over the edge of the window and the verdict does without it
-     * @param holds what the key holds after it, or, for the one that can't follow, before it; null if that is not known
+     * One operation in the report's table of the failing window.
+     *
+     * @param step the operation's 1-based position in the linearization, or {@link #NOWHERE} if it is not part of it
+     * @param stuck whether this is the operation that cannot be linearized
+     * @param resultIgnored whether the operation's response falls outside the window, so that the verdict does not
+     *     depend on it
+     * @param keyState the key's value after the operation (before it, for the operation that cannot be linearized), or
+     *     null if unknown
      */
     record Row(Operation operation, int step, boolean stuck, boolean unused, String holds) {
         static final int NOWHERE = 0;
@@ -62,7 +70,10 @@ record ReportWindow(List<Row> rows, int all) {
         return new ReportWindow(rows, order.size() + others.size());
     }
 
-    /** Characters of a value beyond which its middle is left out: a few operations are shown in full, many are not. */
+    /**
+     * Returns the length above which values are abbreviated in the middle. The limit is higher if the window has only a
+     * few operations.
+     */
     int charsMax() {
         return rows.size() <= 20 ? 1_000 : 200;
     }
@@ -75,7 +86,10 @@ record ReportWindow(List<Row> rows, int all) {
         return rows.stream().mapToLong(row -> row.operation().startNs()).min().orElse(0);
     }
 
-    /** When the last answer came; of what was never answered, the call counts. */
+    /**
+     * Returns the time of the last response in the window. An operation without a response counts with its invocation
+     * time.
+     */
     long toNs() {
         return rows.stream()
                 .map(Row::operation)
@@ -84,11 +98,11 @@ record ReportWindow(List<Row> rows, int all) {
                 .orElse(0);
     }
 
-    /** What a key holds while operations are followed that explain each other. */
+    /** Tracks the value and version of a key while a valid sequence of operations is replayed. */
     private static final class State {
         private boolean known;
 
-        /** Null: no such key. */
+        /** The key's current value, or null if the key does not exist. */
         private String value;
 
         private long version = Operation.NOT_TOLD;
@@ -102,13 +116,15 @@ record ReportWindow(List<Row> rows, int all) {
             if (op.kind() == Operation.Kind.GET) {
                 set(op.value(), op.version());
             } else if (done && !op.effective()) {
-                if (op.version() != version) { // It found another version than is known, so nothing is known any more.
+                if (op.version() != version) {
+                    // The rejected write saw a version other than the tracked one. If both versions are known, the
+                    // tracked value is no longer valid.
                     known = known && (op.version() == Operation.NOT_TOLD || version == Operation.NOT_TOLD);
                     version = op.version() == Operation.NOT_TOLD ? version : op.version();
                 }
             } else if (done || op.kind() == Operation.Kind.PUT || op.kind() == Operation.Kind.APPEND) {
                 write(op, done ? op.version() : Operation.NOT_TOLD);
-            } else { // An unknown cas or delete, that may have done nothing.
+            } else { // A CAS or delete with an unknown outcome, which may have had no effect.
                 known = false;
                 version = Operation.NOT_TOLD;
             }

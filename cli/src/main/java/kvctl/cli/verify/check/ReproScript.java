@@ -14,32 +14,33 @@ import kvctl.cli.core.output.PageText;
 import kvctl.cli.verify.workload.Timeline;
 
 /**
- * The shortest script that is known to make a violation again: the same load, and only those faults that were in force
- * while the smallest failing window lasted or shortly before, with the times between them. Immutable.
+ * A minimal kvctl script for reproducing a violation. It runs the same workload, but injects only the faults that were
+ * active during or shortly before the smallest failing window, with their original relative timing. Instances are
+ * immutable.
  *
- * @param made faults in it
- * @param of how many there were in all
- * @param lines of the script
+ * @param includedFaults the number of faults in the script
+ * @param totalFaults the number of faults in the original run
+ * @param lines the lines of the script
  */
 public record ReproScript(int made, int of, List<String> lines) {
-    /** What was healed so long before the window may have to do with it. */
+    /** A fault that was healed up to this long before the failing window may still have caused the violation. */
     private static final long BEFORE_NS = 1_000_000_000;
 
-    /** The load runs so long before the first fault, so that all leaders are known. */
+    /** How long the script runs the workload before the first fault, so that the clients know all leaders. */
     private static final long FIRST_MS = 3_000;
 
-    /** And so long after the window, so that what was lost is missed. */
+    /** How long the script keeps the workload running after the failing window, so that lost writes are detected. */
     private static final long LAST_MS = 3_000;
 
-    /** A line of the script and when it ran, from the beginning of the load. */
+    /** A script command and the time at which it originally ran, relative to the start of the workload. */
     private record Line(long atMs, String command, String comment) {}
 
     /**
-     * Makes it.
+     * Creates the reproduction script for a violation.
      *
-     * @param load options of {@code check start}
-     * @param command that runs it
-     * @return null if nothing was broken in all that time
+     * @param workloadArgs the options to pass to {@code check start}
+     * @param command the command line that runs the script, which is shown in the script's header
+     * @return the script, or null if no fault was injected during the run
      */
     static ReproScript of(Verdict verdict, Timeline timeline, String load, String command) {
         List<Timeline.Trouble> all = timeline.faults();
@@ -76,7 +77,10 @@ public record ReproScript(int made, int of, List<String> lines) {
         return operation.endNs() == Operation.OPEN ? operation.startNs() : operation.endNs();
     }
 
-    /** Those that may have to do with it; if there are none, the last one before. */
+    /**
+     * Returns the faults that were active during or shortly before the failing window or, if there are none, the last
+     * fault before it.
+     */
     private static List<Timeline.Trouble> near(List<Timeline.Trouble> all, long fromNs, long toNs) {
         List<Timeline.Trouble> near = all.stream()
                 .filter(each -> each.fromNs() <= toNs && each.toNs() >= fromNs - BEFORE_NS)
@@ -120,7 +124,10 @@ public record ReproScript(int made, int of, List<String> lines) {
         Files.write(file, lines);
     }
 
-    /** Beside the report, with its name; without a report by the seed, in the working directory. */
+    /**
+     * Returns the path for the script: next to the report with the same base name or, without a report, a file in the
+     * working directory that is named after the seed.
+     */
     static Path file(Path report, long seed) {
         if (report == null) {
             return Path.of("check-" + seed + ".kv");

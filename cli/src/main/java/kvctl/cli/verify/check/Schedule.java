@@ -13,18 +13,20 @@ import java.util.stream.Stream;
 import kvctl.text.UserException;
 
 /**
- * What a nemesis will do, drawn from a seed before anything happens: episodes of one fault each, with a time of rest
- * after each one, in which the cluster must recover. Immutable.
+ * A fault injection schedule, generated in advance from a random seed. Faults are injected one at a time, and each is
+ * followed by a quiet period in which the cluster must recover. Instances are immutable.
  *
- * @param episodes in the order of time
+ * @param faults the scheduled faults in chronological order
  */
 record Schedule(List<Episode> episodes) {
-    /** Most of an episode's time that its fault lasts; the rest is for recovering. */
+    /**
+     * The maximum fraction of the interval between faults for which a fault is active. The remainder is recovery time.
+     */
     private static final double LONGEST = 0.6;
 
     private static final double SHORTEST = 0.25;
 
-    /** What can be done. */
+    /** The types of fault that a nemesis can inject. */
     enum Kind {
         KILL,
         PAUSE,
@@ -54,24 +56,24 @@ record Schedule(List<Episode> episodes) {
     }
 
     /**
-     * One fault.
+     * One fault in the schedule, with the commands that inject and remove it.
      *
-     * @param atMs when it begins, from the start of the schedule
-     * @param command that makes it
-     * @param healAtMs when it is healed
-     * @param heal command that does; null if it ends by itself
+     * @param atMs when the fault is injected, relative to the start of the schedule
+     * @param command the kvctl command that injects the fault
+     * @param healAtMs when the fault is removed
+     * @param healCommand the kvctl command that removes the fault, or null if the fault ends on its own
      */
     record Episode(Kind kind, long atMs, String command, long healAtMs, String heal) {}
 
     /**
-     * What the cluster offers.
+     * The nodes, groups and shards that faults can target.
      *
-     * @param nodes names
-     * @param groups names of the groups that own shards
+     * @param nodes the node names
+     * @param groups the names of the groups that own shards
      */
     record Stage(List<String> nodes, List<String> groups, int shards) {}
 
-    /** For completion. */
+    /** Supplies the names of the fault types for tab completion. */
     static final class Names implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
@@ -81,9 +83,10 @@ record Schedule(List<Episode> episodes) {
     }
 
     /**
-     * Reads {@code kill,pause,one-way}; {@code all} is every kind, {@code cut} those that cut links.
+     * Parses a comma-separated list of fault types, such as {@code kill,pause,one-way}. {@code all} stands for every
+     * type, and {@code cut} for the types that cut network links.
      *
-     * @throws UserException if a word is no kind
+     * @throws UserException if a name is not a fault type
      */
     static List<Kind> kinds(String words) {
         List<Kind> kinds = new ArrayList<>();
@@ -103,9 +106,11 @@ record Schedule(List<Episode> episodes) {
     }
 
     /**
-     * As above, for somebody's own program, whose disk and clock are out of reach and which has no shards.
+     * Parses a list of fault types for a cluster that runs an external program. Such a cluster has no shards, and kvctl
+     * cannot manipulate its disks or clocks, so those faults are excluded.
      *
-     * @param hasStreams its links carry bytes, in which no messages can be told apart
+     * @param hasStreams whether the program's links carry raw byte streams, which rules out faults that act on
+     *     individual messages
      */
     static List<Kind> kindsForPrograms(String words, boolean hasStreams) {
         List<Kind> ofMessages = hasStreams ? List.of(Kind.DROP, Kind.DUPLICATE, Kind.REORDER) : List.of();
@@ -125,18 +130,18 @@ record Schedule(List<Episode> episodes) {
     }
 
     /**
-     * Draws a schedule.
+     * Generates a random fault schedule.
      *
-     * @param forMs how long it may take
-     * @param everyMs from the beginning of one fault to that of the next
-     * @param keepQuorum each group is left a majority of nodes that reach each other
+     * @param durationMs the maximum length of the schedule
+     * @param intervalMs the time from the start of one fault to the start of the next
+     * @param keepQuorum whether every group must keep a majority of nodes that can reach each other
      */
     static Schedule draw(long seed, List<Kind> kinds, Stage stage, long forMs, long everyMs, boolean keepQuorum) {
         RandomGenerator random = new SplittableRandom(seed);
         List<Episode> episodes = new ArrayList<>();
         List<Kind> deck = new ArrayList<>();
         for (long begin = 0; begin + everyMs <= forMs; begin += everyMs) {
-            if (deck.isEmpty()) { // Each kind as often as any other.
+            if (deck.isEmpty()) { // Dealing from a shuffled deck makes all fault types equally frequent.
                 deck.addAll(kinds);
                 Collections.shuffle(deck, new Random(random.nextLong()));
             }
@@ -150,9 +155,10 @@ record Schedule(List<Episode> episodes) {
     }
 
     /**
-     * The same, harder on elections, where a first Raft has its mistakes. Two of three cuts part the leader from the others, and the
-     * next leader at the moment when the first is back: then a log that is longer but older competes for the votes. The third
-     * partition has two sides of several nodes, if there are enough.
+     * Returns a variant of this schedule that stresses leader election, where first Raft implementations tend to have
+     * bugs. Two out of three partitions isolate the leader, and then isolate its successor just as the first leader
+     * rejoins, so that a longer but older log competes for votes. Every third partition splits the cluster into two
+     * sides of several nodes, if there are enough nodes.
      */
     Schedule againstElections(Stage stage, long everyMs, long seed) {
         RandomGenerator random = new SplittableRandom(~seed);
@@ -177,7 +183,10 @@ record Schedule(List<Episode> episodes) {
         return new Schedule(harder);
     }
 
-    /** The leader, or the node at that place if nobody tells who leads. */
+    /**
+     * Creates a fault that cuts off the leader, or the node at {@code nodeIndex} if the program does not report its
+     * leader.
+     */
     private static Episode cut(Kind kind, Stage stage, int place, long atMs, long healAtMs) {
         String node = stage.groups().isEmpty()
                 ? stage.nodes().get(place % stage.nodes().size())
@@ -185,7 +194,7 @@ record Schedule(List<Episode> episodes) {
         return new Episode(kind, atMs, kind.word() + " " + node, healAtMs, heal(kind.word()));
     }
 
-    /** The command that heals what a command has made; null if that ends by itself. */
+    /** Returns the command that undoes the given fault command, or null if the fault ends on its own. */
     static String heal(String command) {
         return switch (command.split(" ", 2)[0]) {
             case "kill" -> "start all --wait 0";
@@ -223,7 +232,10 @@ record Schedule(List<Episode> episodes) {
         };
     }
 
-    /** A node by name, or whoever leads a group then. */
+    /**
+     * Picks the target of a fault: either a node name or a {@code leader(group)} expression, which is resolved when the
+     * command runs.
+     */
     private static String victim(Stage stage, RandomGenerator random) {
         return random.nextBoolean() && !stage.groups().isEmpty()
                 ? "leader(" + one(stage.groups(), random) + ")"
@@ -238,7 +250,7 @@ record Schedule(List<Episode> episodes) {
         return words.get(random.nextInt(words.size()));
     }
 
-    /** The script that does it: commands, and pauses between them. */
+    /** Returns the schedule as a kvctl script of fault commands with {@code sleep} commands between them. */
     List<String> script() {
         List<String> lines = new ArrayList<>();
         long nowMs = 0;

@@ -9,22 +9,31 @@ import kvctl.check.TxnHistory;
 import kvctl.check.Verdict;
 import kvctl.cli.verify.workload.Timeline;
 
-/** Judges the transactions that clients made on a real cluster. */
+/** Checks the history of the transactions that clients ran against a real cluster. */
 final class TxnJudge {
-    /** Longer than most faults last, so that ends meet elections and moves. */
+    /**
+     * The maximum TTL that the workload sets. It is longer than most faults, so that keys expire during elections and
+     * shard migrations.
+     */
     static final int TTL_MAX_MS = 4_000;
 
-    /** Clocks of sound machines differ by far less. */
+    /** The clock drift that the check tolerates, in percent. The clocks of healthy machines drift far less. */
     private static final long FAST_PERCENT = 1;
 
     private static final long SLACK_MS = 10;
 
-    /** A fault that somebody else made is seen only with the next look at the cluster. */
+    /**
+     * Allowance for detecting a fault late. A fault injected by another process is not noticed until the cluster is
+     * next polled.
+     */
     private static final long SEEN_LATE_NS = 1_000_000_000;
 
     private TxnJudge() {}
 
-    /** A key that lives while a clock is bent may end at any time; all others must last. */
+    /**
+     * Returns the clock error that the TTL checks must tolerate. A key that exists during a clock fault may expire at
+     * any time; all other keys must last for their TTL.
+     */
     static TxnHistory.Clocks clocks(Timeline timeline) {
         List<TxnHistory.Jump> jumps = timeline.faults().stream()
                 .filter(fault -> fault.text().startsWith("clock "))
@@ -37,7 +46,10 @@ final class TxnJudge {
         return TxnCheck.check(history, Budget.USUAL, least);
     }
 
-    /** The verdict with the times of what was seen, from which a {@link ReproScript} picks its faults. */
+    /**
+     * Returns the finding's verdict with a failing window made of the offending transactions. {@link ReproScript} uses
+     * their times to select faults.
+     */
     static Verdict withWindow(TxnCheck.Finding finding, TxnHistory history) {
         List<Operation> window =
                 new TxnHistory(finding.seen(), history.clocks()).outline().operations();
