@@ -25,7 +25,10 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine.Model.CommandSpec;
 
-/** The contract of the commands: what goes to which stream, in which format, and with which exit code. */
+/**
+ * Tests the contract of the CLI commands: which output goes to standard output and standard error, its format, and the
+ * exit code.
+ */
 final class CommandsTest extends AtFakeNode {
 
     @Test
@@ -165,7 +168,7 @@ final class CommandsTest extends AtFakeNode {
     @Test
     void noLeaderIsFiveAndNothingIsApplied() {
         node.mood(FakeNode.Mood.LEADERLESS);
-        Awaitility.await() // It is asked again and again: one try may be under way when the time is over.
+        Awaitility.await() // Repeat until the exit code is 5. The client keeps retrying, and if an attempt is in flight at the timeout, the outcome is unknown instead.
                 .untilAsserted(() -> assertThat(kv.runConnected("put a 1 --timeout 1s -o json"))
                         .isEqualTo(5));
         assertThat(kv.err())
@@ -355,10 +358,11 @@ final class CommandsTest extends AtFakeNode {
     }
 
     private Console unread() {
-        return console(new Console.Pipe(full())); // Why does not matter.
+        // Any write failure on a pipe counts as a broken pipe, regardless of its cause.
+        return console(new Console.Pipe(full()));
     }
 
-    /** Buffered as that of a process. */
+    /** Creates a console whose standard output is buffered like that of a real process. */
     private Console console(OutputStream to) {
         kv.errBytes.reset();
         OutputStream out = new BufferedOutputStream(to, 1 << 16);
@@ -411,12 +415,13 @@ final class CommandsTest extends AtFakeNode {
                     .as(name)
                     .contains("\nExamples:\n")
                     .containsSubsequence("Examples:", "Usage: kvctl " + name);
-            assertThat(commands.run("help", name)).as(name).isZero(); // These make the whole tree once.
+            // Reuse one dispatcher so that the full command tree is built only once.
+            assertThat(commands.run("help", name)).as(name).isZero();
         }
         assertError(2, "Unknown command 'pit'. Did you mean 'put'?", "help", "pit");
     }
 
-    /** Picocli formats them, and warns on the terminal if that fails. */
+    /** Picocli treats help texts as format strings and prints a warning on the terminal if one is invalid. */
     @Test
     void textsOfTheHelpCanBeFormatted() {
         Deque<CommandSpec> left = new ArrayDeque<>();
@@ -433,10 +438,12 @@ final class CommandsTest extends AtFakeNode {
                 assertThatCode(() -> String.format(text)).as(text).doesNotThrowAnyException();
                 texts++;
             }
+            // Picocli has already formatted these descriptions, so a remaining format specifier means that formatting
+            // failed.
             spec.args()
                     .forEach(each -> assertThat(each.description())
                             .allSatisfy(
-                                    text -> assertThat(text).doesNotContain("%%", "%n"))); // Formatted already, or not.
+                                    text -> assertThat(text).doesNotContain("%%", "%n")));
         }
         assertThat(texts).isGreaterThan(150);
     }
@@ -467,7 +474,7 @@ final class CommandsTest extends AtFakeNode {
         assertThat(kv.out()).startsWith("kvctl ");
     }
 
-    /** Whoever follows the question must not lose a node or a key by it. */
+    /** A user who accepts a "Did you mean" suggestion must not lose a node or a key as a result. */
     @Test
     void whatChangesOrBreaksIsOfferedForItsOwnTypingErrorsOnly() {
         for (String word : List.of("lease", "more", "mode", "head", "step", "flushall", "shop2")) {

@@ -20,14 +20,14 @@ import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine.Model.CommandSpec;
 
 /**
- * People copy examples from a help text and paste them. So each is a command alone on its line, and the line above it says
- * what it does.
+ * Checks that the examples in help texts can be copied and pasted: each is a valid command on a line of its own,
+ * preceded by a line that describes it.
  */
 final class ExamplesInHelpTest {
-    /** A terminal of 80 columns breaks longer lines, and what is pasted then are two commands. */
+    /** An 80-column terminal wraps longer lines, so a copied example would be pasted as two commands. */
     private static final int WIDTH_MOST = 79;
 
-    /** Commands that make sense in a script or at the prompt, so that their examples have no kvctl before them. */
+    /** Commands that are meant for scripts or the REPL, so their examples do not start with {@code kvctl}. */
     private static final Set<String> PROMPT =
             Set.of("check", "client", "echo", "expect", "expect-error", "nemesis", "sleep");
 
@@ -55,7 +55,7 @@ final class ExamplesInHelpTest {
         assertThat(examples).isGreaterThan(150);
     }
 
-    /** The lines that show what the FILE of check looks like are such a file. */
+    /** The sample lines in the help of {@code check} must form a valid history file. */
     @Test
     void historyInTheHelpOfCheckIsOne(@TempDir Path dir) throws IOException {
         List<String> lines = Arrays.stream(commands.tree()
@@ -90,7 +90,10 @@ final class ExamplesInHelpTest {
         return all;
     }
 
-    /** Of a line that says what the next one does. If it is copied, too, no quote in it may leave the shell waiting. */
+    /**
+     * Returns what is wrong with the description line above an example, or null if it is valid. The line may be pasted
+     * along with the example, so it must not contain a quote that would leave the shell waiting for more input.
+     */
     private static String problem(String line) {
         return !line.endsWith(":")
                 ? "a line above a command ends with a colon"
@@ -119,7 +122,7 @@ final class ExamplesInHelpTest {
         return null;
     }
 
-    /** What the shell takes apart at its operators. */
+    /** Splits a command line at the shell operators that are not inside quotes. */
     private static List<String> parts(String line) {
         List<String> parts = new ArrayList<>();
         char quote = 0;

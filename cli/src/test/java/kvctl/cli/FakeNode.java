@@ -41,20 +41,23 @@ import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
 
-/** A cluster of one node in this process that speaks the protocol, keeps values as a real one does, and can be told to fail. */
+/**
+ * An in-process, single-node fake cluster for CLI tests. It implements the wire protocol, stores values in the real
+ * state machine, and can simulate failures.
+ */
 public final class FakeNode implements AutoCloseable {
     static final int SHARDS = 4;
     private static final int GROUP = 1;
     private static final long TERM = 3;
 
-    /** What it does with requests for keys. */
+    /** How the fake node responds to key-value requests. */
     public enum Mood {
         OK,
-        /** Knows no leader. */
+        /** Rejects key-value requests because the group has no leader. */
         LEADERLESS,
-        /** Takes writes and does not answer. */
+        /** Receives writes but never applies them or responds. */
         SILENT,
-        /** Of a release that can't tell which one it is. */
+        /** Behaves like an old release that does not support the version request. */
         OLD
     }
 
@@ -92,24 +95,27 @@ public final class FakeNode implements AutoCloseable {
         return "127.0.0.1:" + server.getLocalPort();
     }
 
-    /** How many writes came, answered or not. */
+    /** Returns the number of writes that the node has accepted, including those that it did not respond to. */
     synchronized long writesTaken() {
         return writesTaken;
     }
 
-    /** From now on it plays a cluster with a controller and shards that move. */
+    /**
+     * Makes this node simulate a cluster with a controller and shard migrations, and returns the object through which
+     * the test controls them.
+     */
     public FakeShards withShards() {
         shards = new FakeShards(server.getLocalPort());
         return shards;
     }
 
-    /** From now on it is of a release with transactions, watches and keys that end. */
+    /** Makes this node report a protocol version that supports transactions, watches and TTLs. */
     public FakeNode withTime() {
         version = Hello.KEEPS_TIME;
         return this;
     }
 
-    /** Moves its clock on, which stands otherwise, and ends the keys that are due. */
+    /** Advances the node's manual clock by {@code ms} milliseconds and expires the keys whose TTL has elapsed. */
     public synchronized void pass(long ms) {
         nowMs += ms;
         machine.clocks().due().forEach(shard -> apply(machine.clocks().tick(shard, Limits.PAGE_ROWS_MAX)));
@@ -119,12 +125,12 @@ public final class FakeNode implements AutoCloseable {
         mood = newMood;
     }
 
-    /** Returns the keys of all writes that have arrived, answered or not. */
+    /** Returns the keys of all writes that the node has received, including those that it did not respond to. */
     public Set<String> writtenKeys() {
         return writtenKeys;
     }
 
-    /** From now on it can be asked about faults, and takes so long to answer that. */
+    /** Enables support for fault requests, and delays each response to one by {@code ms} milliseconds. */
     public void answerFaultsAfter(long ms) {
         faultsMs = ms;
     }
@@ -147,7 +153,7 @@ public final class FakeNode implements AutoCloseable {
                 daemon(() -> serve(socket));
             }
         } catch (IOException closed) {
-            // The test is over.
+            // The server socket was closed at the end of the test.
         }
     }
 
@@ -165,7 +171,7 @@ public final class FakeNode implements AutoCloseable {
                 in.readFully(frame, Frames.HEADER_BYTES, length);
                 Frame asked = Frames.read(frame, Frames.HEADER_BYTES, length);
                 if (mood == Mood.OLD && asked instanceof Frame.Ask ask && ask.request() instanceof Request.GetVersion) {
-                    return; // As whoever reads a kind of request that it does not know.
+                    return; // Close the connection, as a real node does when it receives an unknown request type.
                 }
                 boolean isOfFaults = asked instanceof Frame.Ask ask && ask.request() instanceof Request.OfFaults;
                 if (isOfFaults && faultsMs < 0
@@ -173,7 +179,7 @@ public final class FakeNode implements AutoCloseable {
                                 && (ask.request() instanceof Request.GetSight
                                         || ask.request() instanceof Request.OfMachine
                                         || ask.request() instanceof Request.GetWay)) {
-                    return; // It is older than that.
+                    return; // Close the connection, like an older release that does not support these requests.
                 }
                 if (isOfFaults) {
                     LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(faultsMs));
@@ -187,7 +193,7 @@ public final class FakeNode implements AutoCloseable {
                 }
             }
         } catch (IOException | ProtocolException closed) {
-            // The other side is gone.
+            // The client has disconnected.
         }
     }
 
@@ -243,13 +249,14 @@ public final class FakeNode implements AutoCloseable {
             return machine.get(shardOf(get), get);
         }
         if (request instanceof Request.Scan scan) {
-            // As a node that can't count yet.
+            // Reject an oversized page, like an older release that cannot count keys on the server.
             return scan.limit() > Limits.PAGE_ROWS_MAX
                     ? new Response.Refused(Response.Code.BAD_REQUEST, "A page has 1 to 1000 rows.", 0)
                     : machine.scan(scan);
         }
         if (request instanceof Request.Watch watch) {
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(2)); // It holds no request, and is asked again at once.
+            // The fake does not long-poll, so the client polls again immediately. Pause briefly to avoid a busy loop.
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(2));
             return machine.events(watch, watch.afterVersion());
         }
         writesTaken++;
@@ -315,7 +322,7 @@ public final class FakeNode implements AutoCloseable {
     public void close() throws IOException {
         server.close();
         try {
-            acceptor.join(); // Until then the kernel may still take a connection.
+            acceptor.join(); // The kernel may still accept connections until the acceptor thread has exited.
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -11,8 +11,8 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
 
 /**
- * A controller and two groups on one node, for {@link FakeNode}: four shards, two of each group. A test sets what is on
- * its way and what the controller says.
+ * Simulates a sharded cluster on a {@link FakeNode}: a controller and two replica groups with two shards each. Tests
+ * set the migrations in progress and the controller's responses.
  */
 public final class FakeShards {
     public static final Response SILENCE = new Response.Ok();
@@ -24,17 +24,19 @@ public final class FakeShards {
     public ShardMap.Steering steering = ShardMap.Steering.FREE;
     public long number = 3;
 
-    /** What the controller answers to a change or a plan. */
+    /** Produces the controller's response to a reconfiguration request, including one that only asks for the plan. */
     public Function<Request.Reconfigure, Response> controller;
 
-    /** Moves that the controller says are left, one after the other; the last stays. */
+    /**
+     * The numbers of remaining migrations that the controller reports in successive responses. The last value repeats.
+     */
     public final List<Integer> movesLeft = new ArrayList<>(List.of(0));
 
     public final List<Request> seen = new ArrayList<>();
     final List<ShardStatus> moving = new ArrayList<>();
     public int groupWithoutLeader = -1;
 
-    /** How often a handover of that group's leadership comes to nothing. */
+    /** The number of leadership transfers that have no effect before {@code groupWithoutLeader} gets a leader. */
     public int handoversInVain;
 
     public int secondPort = 1;
@@ -58,7 +60,7 @@ public final class FakeShards {
         return new Configuration.Group(groupId, "g" + groupId, List.of(1, 2), 1);
     }
 
-    /** Shard 1 on its way from g1 to g2. */
+    /** Simulates a migration of shard 1 from group g1 to group g2 that is still in progress. */
     public synchronized void moveShardOne(String ownerState, long copied, long total, String waitsFor) {
         movingTo[1] = 2;
         extraRevision++;
@@ -67,7 +69,7 @@ public final class FakeShards {
         moving.add(new ShardStatus(1, 2, "receiving", 3, 1, 4, 1024, 0, 0, copied, total, waitsFor));
     }
 
-    /** Whatever was on its way is there. */
+    /** Completes all migrations that are in progress. */
     public synchronized void arrive() {
         for (int shard = 0; shard < owners.length; shard++) {
             owners[shard] = movingTo[shard] == 0 ? owners[shard] : movingTo[shard];
@@ -113,7 +115,10 @@ public final class FakeShards {
         return null;
     }
 
-    /** Node n2 does not answer: nobody listens at its port. */
+    /**
+     * Returns the current shard map. By default, its second node is unreachable because nothing listens on that node's
+     * port.
+     */
     synchronized ShardMap map() {
         return new ShardMap(
                 1 + number + extraRevision,

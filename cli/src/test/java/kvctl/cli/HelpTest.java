@@ -16,7 +16,7 @@ import kvctl.cluster.process.CdsArchive;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
-/** What a newcomer sees first: all of it on one screen, and every command in one place. */
+/** Tests the {@code help} command, in particular that the overview fits on one screen and lists every command. */
 final class HelpTest {
     private final TestConsole kv = new TestConsole();
 
@@ -70,7 +70,10 @@ final class HelpTest {
         assertThat(kv.run("help", "nothing")).isEqualTo(2);
     }
 
-    /** A shell can't read the table: what computes for long gets the full compiler and heap. */
+    /**
+     * The launcher script cannot read the command table, so it has its own list of the CPU-intensive commands that get
+     * the full JIT compiler and heap.
+     */
     @Test
     void theLauncherKnowsWhatComputesForLong() throws IOException {
         CommandTable.Group judge = CommandTable.groups().stream()
@@ -81,7 +84,10 @@ final class HelpTest {
                 .contains(" run | " + String.join(" | ", judge.commands()) + ")");
     }
 
-    /** It chooses their archive of classes before there is any Java. */
+    /**
+     * The launcher script has its own list of the fast-path commands, because it must choose their class data sharing
+     * (CDS) archive before the JVM starts.
+     */
     @Test
     void theLauncherKnowsWhatNeedsNoParser() throws IOException {
         String verbs = CdsArchive.PLAIN.stream()
@@ -91,7 +97,10 @@ final class HelpTest {
         assertThat(Files.readString(Path.of("src/main/launcher/kvctl.sh"))).contains("  " + verbs + ")");
     }
 
-    /** Each class that the table names can be made, and what is typed first is understood. */
+    /**
+     * Every class in the command table must be instantiable, and the getting-started commands in the help overview must
+     * parse.
+     */
     @Test
     void theTableNamesCommandsThatThereAre() {
         Commands commands = new Commands(new Shell(kv.console(), Settings.of(Map.of())));

@@ -9,8 +9,8 @@ import java.util.regex.Matcher;
 import kvctl.ReleasedNames;
 
 /**
- * Runs command lines and records the fields of their output, with the line as the heading. In a line, {@code DIR} stands for a
- * temporary directory.
+ * Runs command lines and records the field names of their output under each command line, for comparison with the
+ * released field names. In a command line, {@code DIR} is replaced by a temporary directory.
  */
 public final class JsonOutputRecorder {
     /** Runs one command line. */
@@ -28,40 +28,49 @@ public final class JsonOutputRecorder {
         this.runner = runner;
     }
 
-    /** Runs lines that only prepare a state. */
+    /** Runs setup commands without recording their output. */
     public void prepare(String... lines) throws Exception {
         for (String line : lines) {
             run(line).succeeds();
         }
     }
 
-    /** Records the output of each line with {@code -o json}. */
+    /** Runs each command line with {@code -o json} and records the fields of its output. */
     public void json(String... lines) throws Exception {
         for (String line : lines) {
             addJson(line, run(line + " -o json").succeeds().out());
         }
     }
 
-    /** Records the output of a line with {@code -o ndjson}, for a command whose schema differs in that format. */
+    /**
+     * Runs a command line with {@code -o ndjson} and records its fields. Use this for commands whose NDJSON schema
+     * differs from their JSON schema.
+     */
     public void ndjson(String line) throws Exception {
         addJson(line, run(line + " -o ndjson").succeeds().out());
     }
 
-    /** Records the output of a command whose exit code is a verdict, which may depend on the machine's load. */
+    /**
+     * Records the JSON fields of a command without checking its exit code, for commands whose exit code is a verdict
+     * that may depend on the machine's load.
+     */
     public void verdict(String line) throws Exception {
         SimulatedShell.Ran ran = run(line + " -o json");
         assertThat(ran.out()).as("%s%n%s", line, ran.err()).isNotEmpty();
         addJson(line, ran.out());
     }
 
-    /** Records the error that a line writes to standard error. */
+    /**
+     * Runs a command line that must fail with {@code exitCode}, and records the fields of the JSON error on standard
+     * error.
+     */
     public void error(String line, int exitCode) throws Exception {
         addJson(line, run("-o json " + line).fails(exitCode).err());
     }
 
     /**
-     * Records the CSV header of each line. That covers columns that JSON does not have, and the fields of rows that appear only
-     * in rare states: both formats take their names from the same columns.
+     * Records the CSV header of each command line. This covers columns that the JSON output does not have, as well as
+     * the fields of rows that appear only in rare states, because both formats take their names from the same columns.
      */
     public void columns(String... lines) throws Exception {
         for (String line : lines) {

@@ -17,7 +17,10 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Values and script lines of the maximum size in the real command, with the heap that its launcher gives to scripts. */
+/**
+ * Tests maximum-size values and script lines in a real kvctl process, with the heap size that the launcher uses for
+ * scripts.
+ */
 @Timeout(600)
 class LargeValuesIT extends AtFakeNode {
     private static final int MAX = Limits.VALUE_MAX_BYTES;
