@@ -12,6 +12,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
+/** The {@code clock} command, which injects a clock jump or clock drift into nodes. */
 @Command(
         name = "clock",
         header = "Make the clock of a node jump, or run faster or slower.",
@@ -91,7 +92,7 @@ public final class ClockCommand implements Callable<Integer> {
         return (int) Math.round(rate);
     }
 
-    /** For completion. */
+    /** Tab completion candidates for the kind of clock fault. */
     static final class Names implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {

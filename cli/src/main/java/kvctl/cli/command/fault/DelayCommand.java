@@ -12,6 +12,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/** The {@code delay} command, which adds latency to links without reordering their messages. */
 @Command(
         name = "delay",
         header = "Delay the messages on links, in order.",
@@ -60,7 +61,7 @@ public final class DelayCommand implements Callable<Integer> {
                         (from, to) -> new Fault.Delay(cluster.id(from), cluster.id(to), delayMs, jitterMs)));
     }
 
-    /** A time that a fault can have. */
+    /** Parses the duration argument of a fault into milliseconds, rejecting anything longer than one hour. */
     static int ms(String text) {
         long ms = Durations.parseMs(text);
         if (ms > Fault.MS_MAX) {

@@ -13,6 +13,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
+/** The {@code disk} command, which makes the disks of nodes slow, full or failing. */
 @Command(
         name = "disk",
         header = "Make the disk of a node slow, full or failing.",
@@ -86,7 +87,7 @@ public final class DiskCommand implements Callable<Integer> {
         };
     }
 
-    /** A rule in each of some nodes. */
+    /** Creates a fault that has one rule for each of the given nodes. */
     static FaultSpec ofNodes(
             String verb, List<String> nodes, String made, NodeResolver cluster, IntFunction<Fault> rule) {
         List<Fault> rules =
@@ -94,7 +95,7 @@ public final class DiskCommand implements Callable<Integer> {
         return new FaultSpec(verb + " " + String.join(",", nodes) + " " + made, rules);
     }
 
-    /** For completion. */
+    /** Tab completion candidates for the kind of disk fault. */
     static final class Names implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {

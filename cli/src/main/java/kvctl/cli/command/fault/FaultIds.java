@@ -12,16 +12,24 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Home;
 
 /**
- * Short ids for faults: f1, and so on, each behind all that are in force. A paused node can't say what it holds. So the last id
- * is kept beside the cluster's other files, and the next one is behind that, too, as long as a node is paused.
+ * Allocates short fault ids ({@code f1}, {@code f2} and so on), each higher than the ids of all active faults. A paused
+ * node cannot report its faults, so the last id is also stored in the cluster's directory, and while any node is paused
+ * the next id is higher than the stored one too.
  */
 final class FaultIds {
-    /** Of a cluster elsewhere nothing is kept: there a number is drawn that is hardly in force. */
+    /**
+     * Exclusive upper bound of the random offset added to an id while a node of a remote cluster is paused. No last id
+     * is stored for a remote cluster, so the offset makes a collision unlikely.
+     */
     private static final int DRAWN_FROM = 1_000;
 
     private FaultIds() {}
 
-    /** @param known what the nodes say that answer */
+    /**
+     * Allocates the id for a new fault.
+     *
+     * @param active the faults reported by the nodes that responded
+     */
     static String next(Shell shell, FaultList known) {
         int last = known.items().stream()
                 .mapToInt(item -> RunningFaults.number(item.id()))
@@ -38,13 +46,16 @@ final class FaultIds {
         return id;
     }
 
-    /** A fault of that id was in force lately, and has ended. */
+    /**
+     * Returns whether the id was allocated recently, according to the stored last id. This distinguishes a fault that
+     * has expired or been healed from one that never existed.
+     */
     static boolean wasGiven(Shell shell, String id) {
         Path file = file(shell);
         return RunningFaults.number(id) > 0 && file != null && RunningFaults.number(id) <= kept(file);
     }
 
-    /** Null if the cluster is not of this machine. */
+    /** Returns the file that stores the last allocated id, or null if the cluster does not run on this machine. */
     private static Path file(Shell shell) {
         Target target = shell.connection().target();
         ClusterDir dir = target.dir() != null
@@ -66,7 +77,8 @@ final class FaultIds {
         try {
             ClusterDir.writeAtomically(file, id.getBytes(StandardCharsets.UTF_8));
         } catch (IOException e) {
-            // A full disk is no reason to refuse a fault; only while a node is paused another one may get its id.
+            // A full disk should not prevent fault injection. The only risk is that the id is reused while a node is
+            // paused.
         }
     }
 }

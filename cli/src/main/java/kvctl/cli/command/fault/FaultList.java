@@ -16,20 +16,20 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * The faults in force, put together from what each node says of itself.
+ * The active faults of a cluster, merged from the reports of the individual nodes.
  *
- * @param silent nodes that did not answer, for what reason ever
- * @param paused those of them that may still hold faults: they are there and say nothing
+ * @param unresponsive the nodes that did not respond, for any reason
+ * @param paused the unresponsive nodes that timed out instead of being unreachable, and so may still have faults
  */
 record FaultList(List<Item> items, List<String> silent, List<String> paused) {
     /**
-     * One fault.
+     * One active fault, aggregated over all nodes that enforce it.
      *
-     * @param text the command that makes it
-     * @param leftMs until it heals by itself; 0: it stays
-     * @param hits in all nodes
-     * @param nodes that enforce it
-     * @param rules of all nodes, each once
+     * @param command the command that reproduces the fault
+     * @param remainingMs the time until the fault expires, or 0 if it does not expire
+     * @param hits the number of messages and syncs affected, summed over all nodes
+     * @param nodes the nodes that enforce the fault
+     * @param rules the distinct rules from all nodes
      */
     record Item(String id, String text, long ageMs, long leftMs, long hits, List<String> nodes, Set<Fault> rules) {}
 
@@ -57,7 +57,7 @@ record FaultList(List<Item> items, List<String> silent, List<String> paused) {
         return new FaultList(items, silent, paused);
     }
 
-    /** The error for nodes that are there and say nothing: what they enforce is not known. */
+    /** Creates the error reported when nodes timed out, so that it is unknown which faults they still enforce. */
     static UserException incomplete(List<String> silent, String again) {
         boolean one = silent.size() == 1;
         return new UserException(

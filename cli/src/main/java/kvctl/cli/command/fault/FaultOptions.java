@@ -5,7 +5,7 @@ import kvctl.text.Durations;
 import kvctl.text.UserException;
 import picocli.CommandLine.Option;
 
-/** Options that all commands that make faults have. */
+/** The options shared by all fault injection commands: {@code --for}, {@code --seed} and {@code --follow}. */
 final class FaultOptions {
     private static final int SEEDS = 1_000_000;
 
@@ -40,7 +40,7 @@ final class FaultOptions {
         return follow;
     }
 
-    /** As words behind the command, so that it can be repeated. */
+    /** Formats the seed and the duration as options to append to a command, so that the fault can be reproduced. */
     String text() {
         return " --seed " + seed() + (forText == null ? "" : " --for " + forText);
     }

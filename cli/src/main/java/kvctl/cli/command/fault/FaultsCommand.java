@@ -14,6 +14,7 @@ import kvctl.protocol.Fault;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
+/** The {@code faults} command, which lists the active faults and draws a matrix of the affected links. */
 @Command(
         name = "faults",
         header = "List the active faults.",

@@ -13,6 +13,7 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/** The {@code heal} command, which removes all injected faults or only those with the given ids. */
 @Command(
         name = "heal",
         header = "End faults: all of them, or only those named.",

@@ -18,8 +18,8 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * Puts one fault in force: tells each node that has a part in it, sends probes over the links that were cut, and says
- * what came of it. The fault has one id in all nodes.
+ * Injects one fault: sends its rules to every affected node, probes the cut links to verify that they block messages,
+ * and prints the result. The fault has the same id on all nodes.
  */
 final class Injection {
     private static final long LOOK_MS = 200;
@@ -36,7 +36,10 @@ final class Injection {
         this.options = options;
     }
 
-    /** Makes the fault that {@code bind} says, without options in its text; asked again when it follows roles. */
+    /**
+     * Injects the fault that {@code faultFactory} creates, whose command text must not include the shared options. With
+     * {@code --follow}, the factory is called repeatedly to track role changes.
+     */
     int run(Function<Links, FaultSpec> bind) {
         long forMs = options.forMs();
         FaultSpec bound = bind(bind);
@@ -46,7 +49,7 @@ final class Injection {
         RunningFaults.Proof proof = faults.prove(bound, silent, madeNs);
         boolean isOver = forMs > 0 && shell.time().nowNs() - madeNs >= forMs * 1_000_000;
         if (proof.open() > 0 && isOver) {
-            proof = new RunningFaults.Proof(0, 0); // The probes may have been sent when it had healed by itself.
+            proof = new RunningFaults.Proof(0, 0); // The fault may have expired before the probes were sent.
         }
         show(id, bound, forMs, silent, proof);
         if (proof.open() > 0) {
@@ -62,7 +65,10 @@ final class Injection {
         return 0;
     }
 
-    /** The same seed means the same nodes each time. */
+    /**
+     * Creates the fault with its node selectors resolved to concrete nodes. The random source is reseeded on each call,
+     * so the same seed always selects the same nodes.
+     */
     private FaultSpec bind(Function<Links, FaultSpec> bind) {
         RandomGenerator random = new SplittableRandom(options.seed());
         return bind.apply(new Links(places.nodes(), new NodeSelector(places, random)));
@@ -94,7 +100,7 @@ final class Injection {
         }
     }
 
-    // --- following roles ---
+    // --- moving the fault when roles change (--follow) ---
 
     private void follow(String id, FaultSpec first, Function<Links, FaultSpec> bind, long forMs) {
         FaultSpec now = first;
@@ -120,7 +126,10 @@ final class Injection {
         }
     }
 
-    /** As it was, while no node leads. */
+    /**
+     * Resolves the fault again for the current roles. Returns {@code current} if that is not possible, for example
+     * while the group has no leader.
+     */
     private FaultSpec rebound(Function<Links, FaultSpec> bind, FaultSpec now) {
         try {
             return bind(bind);

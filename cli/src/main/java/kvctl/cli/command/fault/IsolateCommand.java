@@ -10,6 +10,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
+/** The {@code isolate} command, which cuts all links between the given nodes and every other node. */
 @Command(
         name = "isolate",
         header = "Cut all links of a node.",

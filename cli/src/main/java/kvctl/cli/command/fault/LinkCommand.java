@@ -18,7 +18,10 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** cut, clog, drop and duplicate: one {@link LinkVerb}, done to some links. */
+/**
+ * Implements the {@code cut}, {@code clog}, {@code drop} and {@code duplicate} commands, each of which applies one
+ * {@link LinkFaultType} to a set of links.
+ */
 @Command
 final class LinkCommand implements Callable<Integer> {
     private final Shell shell;
@@ -60,7 +63,7 @@ final class LinkCommand implements Callable<Integer> {
                         (from, to) -> verb.rule(cluster.id(from), cluster.id(to), chance)));
     }
 
-    /** The last of the words, which is no link. */
+    /** Returns the last argument, which is the percentage, rate or duration that follows the links. */
     static String amount(String verb, List<String> words, String example) {
         String last = words.get(words.size() - 1);
         if (words.size() < 2 || !Character.isDigit(last.charAt(0))) {
@@ -71,7 +74,7 @@ final class LinkCommand implements Callable<Integer> {
         return last;
     }
 
-    /** @return hundredths of a percent */
+    /** Parses a percentage such as {@code 0.5%} into hundredths of a percent. */
     static int chance(String text) {
         if (text.matches("[0-9]{1,3}(\\.[0-9]{1,2})?%")) {
             double percent = Double.parseDouble(text.substring(0, text.length() - 1));
@@ -82,7 +85,10 @@ final class LinkCommand implements Callable<Integer> {
         throw UserException.usage("'" + text + "' is not a percentage.", "write for example 10% or 0.5%; at most 100%");
     }
 
-    /** Rules for links, and the command that makes them again: roles are bound to nodes in it. */
+    /**
+     * Creates a fault with one rule per selected link, along with the command that reproduces it. In that command,
+     * roles such as {@code leader:g1} are replaced by node names.
+     */
     static FaultSpec bound(
             String verb, Links all, List<String> words, String amount, BiFunction<String, String, Fault> rule) {
         List<Fault> rules = new ArrayList<>();

@@ -4,7 +4,10 @@ import java.util.List;
 import java.util.Locale;
 import kvctl.protocol.Fault;
 
-/** Faults of links that take nothing but a link, or a link and a chance. */
+/**
+ * The kinds of link fault that take no parameter other than the links and, for some, a probability. Each constant is
+ * named after its command.
+ */
 enum LinkVerb {
     CUT(
             "Cut links completely.",

@@ -13,8 +13,9 @@ import kvctl.cli.core.options.NodeSelector;
 import kvctl.text.UserException;
 
 /**
- * Which links a user means. A link has a direction: {@code A>B} is what A sends to B, {@code A-B} both directions. A
- * and B are nodes as {@link NodeSelector} knows them, or several with commas between; nobody has a link to itself.
+ * Resolves link expressions and partition shapes to sets of directed network links. {@code A>B} is the link from A to
+ * B, and {@code A-B} is both directions. A and B are comma-separated lists of nodes in the syntax of
+ * {@link NodeSelector}. A node has no link to itself.
  */
 final class Links {
     private static final String QUOTE = "a link is 'A>B' (one way) or A-B (both ways); in a shell it needs the quotes";
@@ -22,19 +23,24 @@ final class Links {
     private final List<String> nodes;
     private final NodeSelector selector;
 
-    /** One direction between two nodes, by name. */
+    /** A directed link between two nodes, identified by their names. */
     record Link(String from, String to) {}
 
-    /** @param nodes names of all nodes */
+    /**
+     * Creates a selector for the links of one cluster.
+     *
+     * @param nodes the names of all nodes
+     */
     Links(List<String> nodes, NodeSelector selector) {
         this.nodes = nodes;
         this.selector = selector;
     }
 
     /**
-     * The links of some words such as {@code n1>n2,n3} or {@code leader:g1-all}; {@code all} alone is every link.
+     * Parses link expressions such as {@code n1>n2,n3} or {@code leader:g1-all}. The expression {@code all} on its own
+     * selects every link.
      *
-     * @throws UserException if a word is no link
+     * @throws UserException if an argument is not a valid link expression
      */
     Set<Link> of(List<String> words) {
         Set<Link> links = new LinkedHashSet<>();
@@ -58,7 +64,7 @@ final class Links {
         return links;
     }
 
-    /** Nodes of one side, commas or spaces between them. */
+    /** Resolves one side of a link or partition, a list separated by commas or spaces, to node names. */
     List<String> side(String words) {
         if (NodeSelector.items(words).isEmpty()) {
             throw UserException.usage("A node is missing.", QUOTE);
@@ -66,7 +72,10 @@ final class Links {
         return selector.select(List.of(words));
     }
 
-    /** Names may have hyphens, too: the one with nodes on both sides is meant. */
+    /**
+     * Returns the index of the hyphen that separates the two sides of a link. Node names may contain hyphens too, so
+     * the separator is the only hyphen with valid nodes on both sides.
+     */
     private int hyphen(String word) {
         List<Integer> found = new ArrayList<>();
         for (int at = word.indexOf('-'); at >= 0; at = word.indexOf('-', at + 1)) {
@@ -104,7 +113,7 @@ final class Links {
         return links;
     }
 
-    /** Few words that mean these links, as {@link #of} reads them. */
+    /** Formats the links as compact expressions in the syntax that {@link #parse} accepts. */
     String text(Set<Link> links) {
         if (links.containsAll(between(nodes, nodes))) {
             return "all";
@@ -128,7 +137,7 @@ final class Links {
         return String.join(" ", words);
     }
 
-    /** Those that lead to the same nodes in one word. */
+    /** Formats one link expression for each set of source nodes that have the same targets. */
     private static List<String> words(Map<String, List<String>> targets, String sign, String quote) {
         Map<String, List<String>> sources = new LinkedHashMap<>();
         targets.forEach((from, to) -> sources.computeIfAbsent(String.join(",", to), all -> new ArrayList<>())
@@ -141,9 +150,10 @@ final class Links {
     // --- partitions ---
 
     /**
-     * The links between sides: nobody reaches another side. Nodes that are on no side are one more side of their own.
+     * Returns the links to cut so that no side of a partition can reach another. Nodes that are not listed form one
+     * additional side.
      *
-     * @param oneWay only what the first side sends is cut
+     * @param oneWay whether to cut only the links leaving the first side
      */
     Set<Link> apart(List<List<String>> sides, boolean oneWay) {
         List<List<String>> all = new ArrayList<>(sides);
@@ -171,14 +181,17 @@ final class Links {
         return links;
     }
 
-    /** Two sides, drawn; of an odd number of nodes the second one is the majority. */
+    /** Splits the nodes randomly into two halves. With an odd number of nodes, the second half is the majority. */
     List<List<String>> halves(long seed) {
         List<String> drawn = shuffled(seed);
         int half = drawn.size() / 2;
         return List.of(drawn.subList(0, half), drawn.subList(half, drawn.size()));
     }
 
-    /** Two halves that reach each other through one node only, drawn. */
+    /**
+     * Returns the links to cut for a random bridge partition, in which two halves can reach each other only through one
+     * node.
+     */
     Set<Link> bridge(long seed) {
         List<String> drawn = shuffled(seed);
         int half = (drawn.size() - 1) / 2;
@@ -192,11 +205,14 @@ final class Links {
         return links;
     }
 
-    /** Each node reaches a majority, and no two the same one: those next to it on a ring, drawn. */
+    /**
+     * Returns the links to cut for a ring partition. The nodes are arranged in a ring in random order and reach only
+     * their nearest neighbors, so that each node sees a majority but no two see the same one.
+     */
     Set<Link> ring(long seed) {
         List<String> drawn = shuffled(seed);
         int size = drawn.size();
-        int reach = (size / 2 + 1) / 2; // so many on each side of it
+        int reach = (size / 2 + 1) / 2; // Number of reachable neighbors in each direction.
         Set<Link> links = new LinkedHashSet<>();
         for (int a = 0; a < size; a++) {
             for (int b = 0; b < size; b++) {

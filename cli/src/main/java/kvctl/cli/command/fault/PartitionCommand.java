@@ -15,6 +15,9 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/**
+ * The {@code partition} command, which creates a network partition between named sets of nodes or in a random shape.
+ */
 @Command(
         name = "partition",
         header = "Split the cluster: cut all links between groups of nodes.",

@@ -10,6 +10,9 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/**
+ * The {@code reorder} command, which holds back a percentage of the messages on links so that later ones overtake them.
+ */
 @Command(
         name = "reorder",
         header = "Deliver some messages on links later than those sent after them.",

@@ -9,6 +9,9 @@ import kvctl.cluster.SlowMotion;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/**
+ * The {@code slow} command, which runs the cluster in slow motion by slowing down all clocks and delaying all messages.
+ */
 @Command(
         name = "slow",
         header = "Run the cluster in slow motion, so that you can follow an election.",

@@ -11,6 +11,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
+/**
+ * The {@code throttle} command, which limits the bandwidth of links between external programs that listen on their own
+ * ports.
+ */
 @Command(
         name = "throttle",
         header = "Limit the bytes per second on links between programs with a port of their own.",
@@ -44,7 +48,8 @@ public final class ThrottleCommand implements Callable<Integer> {
         if (rate > Fault.BYTES_PER_S_MAX) {
             throw UserException.usage("'" + amount + "' is too fast; 1GiB/s is the limit.", null);
         }
-        if (!shell.isOfPrograms()) { // Nodes of earlier releases would hang up on a fault that they don't know.
+        if (!shell.isOfPrograms()) {
+            // Nodes of earlier releases would close the connection on receiving an unknown fault type.
             throw UserException.usage(
                     "'throttle' needs programs with a port of their own, and this cluster has kvctl's own nodes.",
                     "kvctl delay n1-n2 80ms slows down a link of any cluster");

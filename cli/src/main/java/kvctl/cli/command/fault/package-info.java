@@ -1,9 +1,10 @@
 /**
- * Faults made on purpose, as commands: {@code partition isolate cut delay drop duplicate reorder clog throttle disk clock}, and
- * {@code faults} and {@code heal}.
+ * Fault injection commands: {@code partition isolate cut delay drop duplicate reorder clog throttle disk clock} inject
+ * faults, {@code faults} lists them and {@code heal} removes them.
  *
- * <p>Nothing is kept here. {@link kvctl.cli.command.fault.Links} reads which links are meant, {@code Injection} tells the nodes
- * at both ends and probes what was cut; the nodes keep the faults until they are healed or end. So any terminal can
- * list and heal what another one made, also after that one crashed.
+ * <p>The CLI does not store the faults. {@link kvctl.cli.command.fault.LinkSelector} resolves the links that the user
+ * named, and {@code FaultInjector} sends the rules to the nodes at both ends and probes the links that were cut. The
+ * nodes retain a fault until it is healed or expires, so any terminal can list and heal faults that another one
+ * injected, even after that one has crashed.
  */
 package kvctl.cli.command.fault;

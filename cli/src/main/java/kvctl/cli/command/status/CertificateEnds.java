@@ -9,18 +9,28 @@ import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
 
-/** The ends of the certificates that nodes run with; the files may have been renewed since. */
+/**
+ * Reports when the TLS certificates that the running nodes have loaded expire. The files on disk may have been renewed
+ * since they were loaded.
+ */
 final class CertificateEnds {
     private CertificateEnds() {}
 
-    /** The ends by the node's name. Nodes are missing that do not answer, have no TLS, or are too old to tell. */
+    /**
+     * Fetches the certificate expiry times, keyed by node name. Nodes that do not respond, do not use TLS or run a
+     * release too old to report them are omitted.
+     */
     static CompletableFuture<Map<String, Tls.Ends>> ask(KvClient client, ClusterView view) {
         return view.askEach(
                         id -> Machines.vitals(client, id, ClusterView.NODE_MS).thenApply(Vitals::ends))
                 .thenApply(view::byName);
     }
 
-    /** The earliest ends, and what to do if they are near. @param ends of at least one node */
+    /**
+     * Formats the earliest expiry dates, followed by renewal advice if they are near.
+     *
+     * @param expiries the expiry times of at least one node
+     */
     static String note(Map<String, Tls.Ends> ends, long nowMs) {
         Map.Entry<String, Tls.Ends> first = ends.entrySet().stream()
                 .min(Comparator.comparingLong((Map.Entry<String, Tls.Ends> each) ->

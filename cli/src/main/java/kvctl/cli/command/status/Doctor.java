@@ -33,6 +33,10 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 
+/**
+ * The {@code doctor} command, which gathers information about a cluster and its machines, runs {@link DoctorChecks} on
+ * it and prints the findings.
+ */
 @Command(
         name = "doctor",
         header = "Check a cluster and its machines, and say what to do about each finding.",
@@ -95,7 +99,7 @@ public final class Doctor implements Callable<Integer> {
                 here(target, WipedNode.among(view, target.dir())), view, builds, answers(connection, view));
     }
 
-    /** The answers by the names of the nodes, in the order of the map. */
+    /** Fetches the host health of each node that responds, keyed by node name in shard map order. */
     private Map<String, DoctorChecks.Answer> answers(Connection connection, ClusterView view) {
         return view.byName(connection.ask(client -> view.askEach(id -> {
             long askedMs = System.currentTimeMillis();
@@ -104,7 +108,7 @@ public final class Doctor implements Callable<Integer> {
         })));
     }
 
-    /** The beginning of a command that reaches the same cluster. */
+    /** Returns {@code kvctl} followed by the options needed to reach this cluster, for use in suggested commands. */
     private String command() {
         Settings settings = shell.settings();
         return "kvctl" + option("-c", settings.cluster())
@@ -154,7 +158,7 @@ public final class Doctor implements Callable<Integer> {
                     .sorted()
                     .toList();
         } catch (IOException e) {
-            return List.of(); // Connecting fails then, and says why.
+            return List.of(); // Connecting fails in this case too, and reports the reason.
         }
     }
 
@@ -162,7 +166,7 @@ public final class Doctor implements Callable<Integer> {
         try {
             return Tls.ends(folder, "client");
         } catch (IOException e) {
-            return null; // A client may have no certificate; connecting tells of one that is damaged.
+            return null; // A client need not have a certificate, and a corrupt one is reported when connecting.
         }
     }
 
@@ -183,7 +187,7 @@ public final class Doctor implements Callable<Integer> {
         }
     }
 
-    /** A table would cut the sentences at the edge of the terminal. */
+    /** Prints one finding as wrapped text, because a table would truncate its sentences at the edge of the terminal. */
     private void draw(Finding finding) {
         Console console = shell.console();
         Color ink = switch (finding.level()) {
@@ -203,13 +207,16 @@ public final class Doctor implements Callable<Integer> {
         }
     }
 
-    /** Paths and refusals come from other machines, and a terminal would obey their control characters. */
+    /**
+     * Escapes control characters in the text and wraps it to the terminal width. Paths and rejection messages come from
+     * other machines, and the terminal would interpret any control characters in them.
+     */
     private List<String> lines(String text) {
         int columns = shell.console().outIsTty() ? shell.console().columns() : 0;
         int room = columns - LEVEL_COLUMNS - CHECK_COLUMNS;
         return text.lines()
                 .map(line -> Bytes.shown(Bytes.of(line.strip()), true))
-                // A command stays in one line, so that it can be copied.
+                // Commands are not wrapped, so that they can be copied.
                 .flatMap(line -> room < TEXT_COLUMNS_LEAST || line.matches("(kvctl|chmod|sudo) .*")
                         ? Stream.of(line)
                         : TextWidth.wrapped(line, room).stream())

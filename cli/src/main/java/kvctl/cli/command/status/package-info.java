@@ -1,2 +1,5 @@
-/** How the nodes, groups and shards of a cluster are now: {@code status}, {@code doctor}, {@code shards} and {@code locate}. */
+/**
+ * Commands that show the current state of a cluster's nodes, groups and shards: {@code status}, {@code doctor},
+ * {@code shards} and {@code locate}.
+ */
 package kvctl.cli.command.status;
