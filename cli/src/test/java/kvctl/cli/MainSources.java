@@ -8,13 +8,13 @@ import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Finds the product's classes by their source files, so that a test does not need to name them. */
+/** Finds production classes by scanning their source files, so that tests do not have to list them by name. */
 final class MainSources {
     private static final List<String> MODULES = List.of("raft", "protocol", "storage", "node", "cli");
 
     private MainSources() {}
 
-    /** Returns the top-level classes of all source files in which {@code content} is found. */
+    /** Returns the top-level class of each production source file that contains a match for {@code content}. */
     static List<Class<?>> classesContaining(Pattern content) throws IOException, ClassNotFoundException {
         List<Class<?>> classes = new ArrayList<>();
         for (String module : MODULES) {

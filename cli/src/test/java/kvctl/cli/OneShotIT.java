@@ -17,21 +17,25 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** One-shot commands as processes of their own, before a fake node: what they load, their bytes and their signals. */
+/**
+ * Runs one-shot commands as separate processes against a fake node, and tests their class loading, character encoding
+ * and signal handling.
+ */
 final class OneShotIT {
     private static final String JAVA =
             Path.of(System.getProperty("java.home"), "bin", "java").toString();
     private static final String JAR = Shipped.JAR.toString();
 
     /**
-     * Of the JDK and of ours; each costs time, and a library that sneaks in costs hundreds. Measured: 1,010 to 1,170.
+     * The limit on the number of JDK and kvctl classes that a one-shot command loads. Each class adds startup time, and
+     * an accidental library dependency adds hundreds of classes. The measured count is 1,010 to 1,170.
      */
     private static final int CLASSES_MOST = 1_250;
 
     private static final List<String> HEAVY = List.of(
             "java.util.regex.",
-            "java.lang.runtime.ObjectMethods", // equals and the like of records
-            "java.util.ServiceLoader", // It searches the whole jar.
+            "java.lang.runtime.ObjectMethods", // Backs the generated equals, hashCode and toString of records.
+            "java.util.ServiceLoader", // ServiceLoader scans the whole jar.
             "picocli.",
             "org.jline.",
             "com.fasterxml.",
@@ -153,7 +157,7 @@ final class OneShotIT {
     }
 
     private Process start(List<String> flags, List<String> words, String locale) throws IOException {
-        // A process that was started in the background ignores SIGINT, and so do its children; this undoes it.
+        // A background process ignores SIGINT, and its children inherit that. Restore the default signal handling.
         List<String> command = new ArrayList<>(List.of("env", "--default-signal=INT"));
         command.addAll(List.of(JAVA, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"));
         command.addAll(flags);
@@ -161,7 +165,7 @@ final class OneShotIT {
         command.addAll(words);
         ProcessBuilder builder = builder(command, locale);
         if (!flags.isEmpty()) {
-            builder.environment().remove("KVCTL_TIMEOUT"); // To read it takes classes.
+            builder.environment().remove("KVCTL_TIMEOUT"); // Parsing this variable would load extra classes.
         }
         return builder.start();
     }

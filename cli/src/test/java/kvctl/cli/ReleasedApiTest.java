@@ -33,11 +33,12 @@ final class ReleasedApiTest {
     void releasedTypesKeepTheirMembers() throws Exception {
         api = new ReleasedNames("released-api.txt");
         MainSources.classesContaining(API_PACKAGE).forEach(this::visit);
-        visit(UserException.class, TopologyException.class); // Unchecked, so no signature names them.
+        // These exceptions are unchecked, so they do not appear in any method signature.
+        visit(UserException.class, TopologyException.class);
         api.verify();
     }
 
-    /** Records the public kvctl classes among these types and their type arguments. */
+    /** Adds to the API listing every public kvctl class among the given types and their type arguments. */
     private void visit(Type... types) {
         for (Type type : types) {
             if (type instanceof ParameterizedType generic) {
@@ -56,7 +57,10 @@ final class ReleasedApiTest {
         }
     }
 
-    /** Returns the erased signatures that a program's class files refer to, and visits the types in them. */
+    /**
+     * Returns the erased signatures of a type's public members, as client class files refer to them, and visits the
+     * types that they mention.
+     */
     private Set<String> signatures(Class<?> type) {
         Set<String> signatures = new HashSet<>();
         visit(type.getGenericSuperclass());

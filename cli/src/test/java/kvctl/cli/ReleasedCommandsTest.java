@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 
-/** Checks that scripts written for a release still find their commands, options and exit codes. */
+/** Checks backward compatibility for scripts: every released command, option and exit code must still exist. */
 final class ReleasedCommandsTest {
     @Test
     void releasedCommandsKeepTheirOptions() throws IOException {
@@ -35,7 +35,10 @@ final class ReleasedCommandsTest {
         codes.verify();
     }
 
-    /** Records a command and its subcommands under all their aliases. An option that takes a value ends with {@code =}. */
+    /**
+     * Records a command and its subcommands under all their aliases. The name of an option that takes a value is
+     * recorded with a trailing {@code =}.
+     */
     private static void addCommand(String name, CommandSpec command, ReleasedNames commands) {
         commands.add(name, List.of());
         for (OptionSpec option : command.options()) {

@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Checks that commands keep the fields of their {@code -o json} output. The commands here need no cluster or run on virtual time;
- * {@code ReleasedJsonIT} has those that need real processes.
+ * Checks that commands keep the released fields of their {@code -o json} output. This class covers commands that need
+ * no cluster or that run on virtual time; {@code ReleasedJsonIT} covers those that need real processes.
  */
 final class ReleasedJsonTest {
     private static final List<String> FILES = List.of(
@@ -26,7 +26,7 @@ final class ReleasedJsonTest {
             "released-json-processes.txt",
             "released-json-programs.txt");
 
-    /** The released commands that have no JSON fields to pin, by reason. */
+    /** The released commands that have no JSON output to check, grouped by the reason for the exemption. */
     private static final Map<String, List<String>> WITHOUT_JSON = Map.of(
             "only has subcommands",
             List.of("checkpoint", "cluster", "explain", "migrate", "nemesis", "node", "replica", "topology"),

@@ -14,7 +14,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Released options that no other test is about, each with what it does, on four nodes and virtual time. */
+/**
+ * Tests the behaviour of released command-line options that no other test covers, on a simulated four-node cluster with
+ * virtual time.
+ */
 final class ReleasedOptionsTest {
     @TempDir
     Path home;

@@ -4,10 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-/** Words as a shell hands them over: what was pasted there, and what a script with Windows line ends adds. */
+/**
+ * Tests unusual arguments from the operating system's shell: pasted typographic dashes and invisible characters,
+ * carriage returns from scripts with Windows line endings, and expanded globs.
+ */
 final class ShellWordsTest extends AtFakeNode {
 
-    /** A shell takes quotes off, so that nothing but {@code --} can say that it is text. */
+    /**
+     * The shell strips quotes, so {@code --} is the only way to mark an argument that looks like a mistyped option as
+     * literal text.
+     */
     @Test
     void aLongDashBeginsNoOptionInAShellEither() {
         kv.run("put", "prefix", "1");
@@ -57,7 +63,7 @@ final class ShellWordsTest extends AtFakeNode {
                 .contains("Check the value: it ends with a carriage return (U+000D)");
     }
 
-    /** {@code kvctl keys *} in a folder with files. */
+    /** Simulates running {@code kvctl keys *} in a directory that contains files. */
     @Test
     void namesOfFilesThatAShellPutsThereAreExplained() {
         assertThat(kv.run("keys", "pom.xml", "src")).isEqualTo(2);

@@ -10,22 +10,28 @@ import java.nio.file.StandardOpenOption;
 import java.util.Map;
 import kvctl.cluster.process.CdsArchive;
 
-/** The files that the build has made, as the integration tests run them. */
+/** Locates the build artifacts that the integration tests run. */
 public final class Shipped {
-    /** The launcher script with the jar behind it. Tests also give this file to Java, so that one set of archives serves all. */
+    /**
+     * The kvctl executable, which is the launcher script with the jar appended. Tests that start the JVM directly also
+     * use this file, so that all tests can share one set of class data sharing (CDS) archives.
+     */
     public static final Path COMMAND = Path.of(System.getProperty("kvctl.command"));
 
-    /** The jar alone; no archives are made for it. */
+    /** The plain jar without the launcher script. No class data sharing (CDS) archives are created for it. */
     public static final Path JAR = Path.of(System.getProperty("kvctl.jar"));
 
     private Shipped() {}
 
-    /** The folder for {@code XDG_CACHE_HOME} in which {@code kvctl setup} has made the archives: they halve the work of a start. */
+    /**
+     * Returns the directory to use as {@code XDG_CACHE_HOME}. It contains the class data sharing (CDS) archives created
+     * by {@code kvctl setup}, which halve the cost of startup.
+     */
     public static Path cache() {
         return Archives.CACHE;
     }
 
-    /** The first test that needs the archives makes them. */
+    /** Creates the class data sharing (CDS) archives lazily, when the first test needs them. */
     private static final class Archives {
         static final Path CACHE = COMMAND.resolveSibling("start-archives");
 
@@ -34,7 +40,7 @@ public final class Shipped {
                     Files.createDirectories(CACHE).resolve("lock"),
                     StandardOpenOption.CREATE,
                     StandardOpenOption.WRITE)) {
-                lock.lock(); // The tests of several processes want them at the same time.
+                lock.lock(); // Several test JVMs may try to create the archives concurrently.
                 Map<String, String> setting = Map.of("XDG_CACHE_HOME", CACHE.toString());
                 if (!new CdsArchive(setting, COMMAND).isComplete()) {
                     setUp(setting);
@@ -45,7 +51,7 @@ public final class Shipped {
         }
 
         private static void setUp(Map<String, String> setting) throws IOException, InterruptedException {
-            Path said = CACHE.resolve("setup.out"); // ReleasedJsonIT reads it.
+            Path said = CACHE.resolve("setup.out"); // ReleasedJsonIT reads this output file.
             ProcessBuilder setup = new ProcessBuilder(COMMAND.toString(), "setup", "-o", "json")
                     .redirectErrorStream(true)
                     .redirectOutput(said.toFile());

@@ -18,13 +18,14 @@ import kvctl.protocol.ShardMap;
 import picocli.CommandLine;
 
 /**
- * The real commands on a {@link SimulatedCluster}: the same seed and the same lines are the same run. Only the verbs for processes
- * are done here.
+ * Runs the real CLI commands against a {@link SimulatedCluster}. Runs are deterministic: the same seed and command
+ * lines give the same result. Only the process control commands, such as {@code kill} and {@code pause}, are emulated
+ * by this class.
  */
 public final class SimulatedShell implements AutoCloseable {
     private static final List<String> OF_PROCESSES = List.of("kill", "start", "restart", "pause", "resume");
 
-    /** They start threads, or dial real sockets. */
+    /** Commands and options that cannot run on virtual time, because they start threads or open real sockets. */
     private static final List<String> OF_REAL_TIME = List.of(
             "check", "demo", "doctor", "lesson", "nemesis", "repl", "top", "ui", "verify", "--rate", "--report");
 
@@ -37,7 +38,7 @@ public final class SimulatedShell implements AutoCloseable {
     private final Shell shell;
     private final Commands commands;
 
-    /** What a command did. */
+    /** The exit code and output of one command line. */
     public record Ran(String line, int code, String out, String err) {
         public Ran succeeds() {
             return fails(0);
@@ -49,7 +50,11 @@ public final class SimulatedShell implements AutoCloseable {
         }
     }
 
-    /** @param nodes the controller and the group g1 are on the first three */
+    /**
+     * Starts a simulated cluster and creates a CLI session for it.
+     *
+     * @param nodes the number of nodes; the controller and the group g1 run on the first three
+     */
     public SimulatedShell(long seed, int nodes, Path home) {
         cluster = new SimulatedCluster(seed, nodes, 3);
         dice = new SplittableRandom(seed);
@@ -78,7 +83,7 @@ public final class SimulatedShell implements AutoCloseable {
         return new Ran(line, code, kv.out(), kv.err());
     }
 
-    /** A command that would draw a seed gets one from the dice. */
+    /** Appends a deterministic {@code --seed} option if the command would otherwise choose a random seed. */
     private String[] seeded(List<String> words) {
         List<String> all = new ArrayList<>(words);
         boolean draws = TREE.getSubcommands().get(words.get(0)).getCommandSpec().findOption("--seed") != null;

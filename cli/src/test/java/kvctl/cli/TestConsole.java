@@ -7,22 +7,26 @@ import java.util.HashMap;
 import java.util.Map;
 import kvctl.cli.core.output.Console;
 
-/** Streams in memory, and what came out of them. */
+/** An in-memory console for tests, which supplies standard input and captures standard output and standard error. */
 public final class TestConsole {
     public final ByteArrayOutputStream outBytes = new ByteArrayOutputStream();
     public final ByteArrayOutputStream errBytes = new ByteArrayOutputStream();
-    public final Map<String, String> env = new HashMap<>(Map.of("KVCTL_TIMEOUT", "30s")); // The machine may be busy.
+    // Use a generous timeout, because the test machine may be under load.
+    public final Map<String, String> env = new HashMap<>(Map.of("KVCTL_TIMEOUT", "30s"));
     public byte[] in = new byte[0];
     public Console.Terminals terminals = Console.Terminals.NONE;
 
-    /** Runs a command line as {@code main} does; the streams begin empty. */
+    /** Clears the captured output, runs a command line as {@code main} does, and returns its exit code. */
     public int run(String... args) {
         outBytes.reset();
         errBytes.reset();
         return Main.run(console(), args);
     }
 
-    /** Runs a line once it is connected: for a time in which an answer fails to come, and all else must be done. */
+    /**
+     * Runs {@code status} to establish the connection, and then runs the command line. Use this to test short timeouts,
+     * so that connection setup does not count against the timeout.
+     */
     public int runConnected(String line) {
         return run("-e", "status", "-e", line);
     }
@@ -35,7 +39,7 @@ public final class TestConsole {
         in = text.getBytes(StandardCharsets.UTF_8);
     }
 
-    /** As if on a terminal that shows no colours. */
+    /** Simulates a terminal on all three standard streams, with colours disabled. */
     public void onTerminal() {
         terminals = new Console.Terminals(true, true, true);
         env.put("NO_COLOR", "1");

@@ -15,14 +15,18 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import org.awaitility.Awaitility;
 
-/** A real terminal with a shell in it: keys go in through tmux, and its screen is read back. */
+/** A real terminal running a shell, for end-to-end tests. It uses tmux to send keystrokes and to capture the screen. */
 public final class TmuxTerminal {
     public static final Duration PATIENCE = Duration.ofSeconds(120);
 
     private final Path home;
     private final String socket;
 
-    /** @param home of kvctl there; the prompt of the shell is {@code shell> } */
+    /**
+     * Starts a tmux session of the given size, running a shell whose prompt is {@code shell> }.
+     *
+     * @param home the {@code KVCTL_HOME} directory of the session
+     */
     public TmuxTerminal(Path home, int columns, int lines) throws Exception {
         assertThat(exists("tmux"))
                 .as("tmux is installed (install.sh --test does it)")
@@ -44,7 +48,10 @@ public final class TmuxTerminal {
                         + "' KVCTL_CLUSTER= KVCTL_TIMEOUT=60s TERM=xterm-256color PS1='shell> ' sh");
     }
 
-    /** Enter waits for the prompt, so that what is typed is not eaten by a command that reads. */
+    /**
+     * Types a line and presses Enter. Callers should wait for the prompt first, so that a running command does not
+     * consume the input.
+     */
     public void type(String line) throws Exception {
         keys(line);
         key("Enter");
@@ -54,14 +61,18 @@ public final class TmuxTerminal {
         tmux("send-keys", "-t", "r", "-l", text);
     }
 
-    /** Pastes as a terminal does: what it sends says that it is pasted, and each line feed is a carriage return. */
+    /** Pastes text as a terminal does, using bracketed paste and sending each line feed as a carriage return. */
     public void paste(String text) throws Exception {
         Path file = Files.writeString(Files.createTempFile(home, "paste", ".txt"), text);
         tmux("load-buffer", file.toString());
         tmux("paste-buffer", "-p", "-t", "r");
     }
 
-    /** @param name such as C-c */
+    /**
+     * Presses one key.
+     *
+     * @param name the tmux name of the key, such as {@code C-c}
+     */
     public void key(String name) throws Exception {
         tmux("send-keys", "-t", "r", name);
     }
@@ -72,19 +83,22 @@ public final class TmuxTerminal {
                 .untilAsserted(() -> assertThat(screen()).contains(text));
     }
 
-    /** As above, at the end of the screen: the prompt that waits, and none of an earlier line. */
+    /**
+     * Waits until the screen ends with the given text. Use this to match the current prompt rather than one on an
+     * earlier line.
+     */
     public void seeLast(String text) {
         Awaitility.await()
                 .atMost(PATIENCE)
                 .untilAsserted(() -> assertThat(screen().strip()).endsWith(text));
     }
 
-    /** Where the cursor stands. */
+    /** Returns the zero-based column of the cursor. */
     public int column() throws Exception {
         return Integer.parseInt(tell("cursor_x"));
     }
 
-    /** What tmux knows of the terminal under this name. */
+    /** Returns the value of a tmux format variable for this terminal, such as {@code cursor_x}. */
     public String tell(String name) throws Exception {
         return tmux("display-message", "-t", "r", "-p", "#{" + name + "}").strip();
     }
@@ -116,8 +130,8 @@ public final class TmuxTerminal {
     }
 
     /**
-     * The first of three free ports in a row, below those of other tests. Test processes that run side by side have ranges of
-     * their own: a port is taken some time after it was found free.
+     * Returns the first of three consecutive free ports, from a range below the ports of other tests. Parallel test
+     * JVMs use separate ranges, because a port is not bound until some time after it was found to be free.
      */
     public static int freePort() throws IOException {
         int range = 4_000 + (Integer.getInteger("kvctl.fork", 1) - 1) % 2 * 3_000;

@@ -8,7 +8,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Versions, fencing tokens, watches and request ids across restores, as commands show them. */
+/**
+ * Tests, through CLI commands, the guarantees for key versions, fencing tokens, watches and request ids, especially
+ * across a restore from backup.
+ */
 final class VersionGuaranteesTest {
     @TempDir
     Path home;
@@ -104,7 +107,8 @@ final class VersionGuaranteesTest {
         long outdated = version("put {q}changed x");
         kvctl.run("put {q}changed y").succeeds();
         kvctl.run("backup " + backup).succeeds();
-        kvctl.run("restore --missing " + backup).succeeds(); // Discards all events and changes no key.
+        // This restore discards all watch events but does not change any key.
+        kvctl.run("restore --missing " + backup).succeeds();
 
         watch("{q}quiet", quiet).succeeds();
         watch("{q}changed", outdated).fails(7);

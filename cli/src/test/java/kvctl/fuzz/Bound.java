@@ -5,9 +5,15 @@ import java.lang.management.ManagementFactory;
 import java.util.Arrays;
 import java.util.HexFormat;
 
-/** What every target promises: memory by the input's size, and that what was read is written back. */
+/**
+ * Assertions shared by the fuzz targets: memory allocation is bounded by the size of the input, and parsed input
+ * survives a round trip.
+ */
 final class Bound {
-    /** Objects may be made of what is there; a length that is only announced may cost nothing. */
+    /**
+     * The allocation allowed per input byte. A parser may create objects for the data that it has received, but must
+     * not allocate memory for a length that the input only declares.
+     */
     private static final long BYTES_PER_BYTE = 2048;
 
     private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
@@ -15,9 +21,10 @@ final class Bound {
     private Bound() {}
 
     /**
-     * Runs it, a second time if it took too much: the first one may have loaded classes.
+     * Runs the parser and fails if it allocates too much memory for the size of the input. If the first run exceeds the
+     * limit, a second run decides, because the first may have loaded classes.
      *
-     * @param anyBytes what may be allocated for no input at all
+     * @param baselineBytes the number of bytes that may be allocated even for an empty input
      */
     static void check(long anyBytes, int inputBytes, Runnable reading) {
         long most = anyBytes + BYTES_PER_BYTE * inputBytes;

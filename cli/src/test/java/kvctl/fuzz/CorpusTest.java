@@ -13,7 +13,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * What fuzzing has found, and what it came by on the way, done again by every build; {@code cli/README.md} says how.
+ * Replays the fuzzing corpus as a regression test in every build: the inputs that exposed bugs, and those that the
+ * fuzzer kept for coverage. {@code cli/README.md} explains how to run the fuzzer.
  */
 final class CorpusTest {
     private static final Path CORPUS = Path.of("src/test/resources/kvctl/fuzz");
@@ -43,7 +44,10 @@ final class CorpusTest {
         replay("Resp", RespTarget::fuzzerTestOneInput);
     }
 
-    /** The named inputs, and those that the fuzzer came by. */
+    /**
+     * Replays a fuzz target's corpus: the individually named inputs in its directory, and the fuzzer-generated inputs
+     * in its zip file.
+     */
     private static void replay(String target, Consumer<byte[]> fuzzed) throws IOException {
         assertThat(replay(CORPUS.resolve(target), fuzzed)).isGreaterThan(10);
         try (FileSystem zip = FileSystems.newFileSystem(CORPUS.resolve(target + ".zip"))) {

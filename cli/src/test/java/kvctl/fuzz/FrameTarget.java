@@ -13,11 +13,18 @@ import kvctl.protocol.Frames;
 import kvctl.protocol.Hello;
 import kvctl.protocol.ProtocolException;
 
-/** Frames of clients, nodes and peers: what can be read is written as the same bytes, everything else is refused. */
+/**
+ * Fuzz target for the wire protocol frames of clients, nodes and peers. Every input must either be rejected or be
+ * re-encoded to the same bytes.
+ */
 public final class FrameTarget {
     private FrameTarget() {}
 
-    /** @param input what a connection brings; the same again as the body of a frame whose checksum is right */
+    /**
+     * Decodes the input as a raw byte stream, and then again as the body of a frame with a valid checksum.
+     *
+     * @param input the bytes received on a connection
+     */
     public static void fuzzerTestOneInput(byte[] input) {
         Bound.check(256 << 10, input.length, () -> fromAnybody(input));
         if (input.length > 0) {
@@ -26,7 +33,10 @@ public final class FrameTarget {
         }
     }
 
-    /** In two pieces, since that is how bytes come. */
+    /**
+     * Feeds the input to the Netty frame decoder in two chunks, as it might arrive over TCP, and checks the round trip
+     * of each decoded frame.
+     */
     private static void fromAnybody(byte[] input) {
         EmbeddedChannel channel = new EmbeddedChannel(new FrameDecoder(1000), new FrameEncoder());
         int half = input.length / 2;
@@ -62,7 +72,9 @@ public final class FrameTarget {
         }
         byte[] again = bytesOf(frame);
         if (frame instanceof Hello) {
-            Bound.same(frame, readAgain(again)); // what follows its last field is for later versions
+            // Compare frames instead of bytes, because a Hello may have trailing bytes that are reserved for later
+            // versions.
+            Bound.same(frame, readAgain(again));
         } else {
             Bound.same(bytes, again);
         }

@@ -2,11 +2,18 @@ package kvctl.fuzz;
 
 import kvctl.node.http.HttpRequests;
 
-/** HTTP requests: refused, or understood as one thing however they come. */
+/**
+ * Fuzz target for the HTTP request parser. Every input must either be rejected or be parsed to the same result
+ * regardless of how it is split into chunks.
+ */
 public final class HttpTarget {
     private HttpTarget() {}
 
-    /** @param input what a connection brings */
+    /**
+     * Parses the input as HTTP requests and checks that memory allocation stays bounded.
+     *
+     * @param input the bytes received on a connection
+     */
     public static void fuzzerTestOneInput(byte[] input) {
         Bound.check(1 << 20, input.length, () -> HttpRequests.read(input));
     }

@@ -6,11 +6,18 @@ import java.util.stream.Collectors;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.core.syntax.Words;
 
-/** Command lines: whatever is typed is split or refused at a place, and quoted words come back. */
+/**
+ * Fuzz target for the command-line tokenizer. Every input must either be tokenized or be rejected with a valid error
+ * position, and quoting followed by tokenizing must return the original tokens.
+ */
 public final class TokenizerTarget {
     private TokenizerTarget() {}
 
-    /** @param input a command line in UTF-8; the same again as one word to be quoted */
+    /**
+     * Tokenizes the input as a command line, and also checks that it survives being quoted as a single token.
+     *
+     * @param input a command line in UTF-8
+     */
     public static void fuzzerTestOneInput(byte[] input) {
         String text = new String(input, StandardCharsets.UTF_8);
         Bound.check(256 << 10, input.length, () -> {

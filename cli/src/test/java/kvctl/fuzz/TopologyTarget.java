@@ -4,14 +4,21 @@ import java.nio.charset.StandardCharsets;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 
-/** Topology files: refused with problems that stand in the text, or written back as an equal one. */
+/**
+ * Fuzz target for the topology parser. Every input must either be rejected with at least one reported problem, or
+ * survive a round trip through YAML unchanged.
+ */
 public final class TopologyTarget {
     private TopologyTarget() {}
 
-    /** @param input a file in UTF-8 */
+    /**
+     * Parses the input as a topology and checks the round trip and the memory allocation.
+     *
+     * @param input the contents of a topology file in UTF-8
+     */
     public static void fuzzerTestOneInput(byte[] input) {
         String yaml = new String(input, StandardCharsets.UTF_8);
-        // Watched by the fuzzer, the YAML library allocates a hundred times as much as otherwise.
+        // With the fuzzer's instrumentation, the YAML library allocates about 100 times more memory than usual.
         Bound.check(64 << 20, input.length, () -> read(yaml));
     }
 
