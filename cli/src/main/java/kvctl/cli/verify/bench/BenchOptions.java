@@ -6,17 +6,20 @@ import kvctl.text.Durations;
 import kvctl.text.UserException;
 import picocli.CommandLine.Option;
 
-/** The options that make a {@link Plan}. */
+/** The command-line options of {@code kvctl bench}, which are validated and converted to a {@link Plan}. */
 final class BenchOptions {
     private static final int CLIENTS = 16;
 
-    /** With a rate they only have to be enough, also while nobody answers. */
+    /**
+     * The default number of clients with {@code --rate}. It only needs to be large enough to sustain the rate while the
+     * cluster is not responding.
+     */
     private static final int CLIENTS_AT_RATE = 1_000;
 
     private static final int KEYS = 1_000;
     private static final int VALUE_BYTES = 100;
 
-    /** Ten fields of 100 bytes. */
+    /** The size of a YCSB record, which has ten fields of 100 bytes each. */
     private static final int YCSB_VALUE_BYTES = 1_000;
 
     @Option(
@@ -124,7 +127,11 @@ final class BenchOptions {
                             + "moves, and how long each delayed writes.")
     Path report;
 
-    /** @throws UserException (usage) if an option is wrong, or two do not fit together */
+    /**
+     * Validates the options and builds the benchmark plan from them.
+     *
+     * @throws UserException a usage error, if an option is invalid or two options conflict
+     */
     Plan plan() {
         if (requests != null && duration != null) {
             throw UserException.usage("Give either --ops or --duration, not both.", null);

@@ -11,11 +11,11 @@ import kvctl.cli.core.output.PageTemplate;
 import kvctl.cli.core.output.PageText;
 
 /**
- * What was measured as one HTML page: figures, curves with what happened meanwhile, and a table of percentiles. All but
- * the curves is there without JavaScript, too.
+ * Renders benchmark results as a self-contained HTML report with summary metrics, charts annotated with cluster events,
+ * and a table of latency percentiles. Only the charts require JavaScript.
  */
 final class BenchPage {
-    /** Of more nobody could tell the marks apart. */
+    /** Limit on the incidents in the report. With more, their markers in the chart would be indistinguishable. */
     private static final int INCIDENTS_MAX = 99;
 
     private final List<String> settings;
@@ -24,8 +24,10 @@ final class BenchPage {
     private final List<Incident> incidents;
 
     /**
-     * @param settings what was done, in a few words each
-     * @param incidents in order
+     * Creates the HTML report for one benchmark run.
+     *
+     * @param settings short descriptions of the benchmark's settings
+     * @param incidents the faults, elections and shard migrations in chronological order
      */
     BenchPage(List<String> settings, BenchResult figures, TimeSeries course, List<Incident> incidents) {
         this.settings = settings;
@@ -76,7 +78,7 @@ final class BenchPage {
         return String.format(Locale.ROOT, "%,d", number);
     }
 
-    /** With three digits that count. */
+    /** Formats a duration given in microseconds as milliseconds or seconds, with up to three significant digits. */
     private static String time(Long us) {
         if (us == null) {
             return "–";
@@ -131,7 +133,7 @@ final class BenchPage {
         out.append("</tr>\n");
     }
 
-    /** What the script draws. */
+    /** Returns the JSON data from which the report's script draws the charts. */
     private String data() {
         List<TimeSeries.Stretch> stretches = course.stretches();
         long stretchNs = course.stretchNs();
@@ -162,7 +164,7 @@ final class BenchPage {
         json.close(']');
     }
 
-    /** In nanoseconds; 0: nothing was sent. */
+    /** Returns a latency percentile of a time bucket in nanoseconds, or 0 if the bucket has no latency samples. */
     private static long percentile(TimeSeries.Stretch stretch, double percent) {
         return stretch.latency.getTotalCount() == 0
                 ? 0

@@ -4,15 +4,17 @@ import java.util.Map;
 import org.HdrHistogram.Histogram;
 
 /**
- * What a load measured.
+ * The measurements of a benchmark run.
  *
- * @param durationNs of the measurement: from its begin to its end, or to now
- * @param ops by kind; all kinds are there
- * @param notFound of the reads, how many found no such key
- * @param errors requests that failed and had no effect
- * @param unknown requests whose outcome is not known
- * @param unsent requests that were due and never sent, because too many others were under way
- * @param longestGapNs longest time without a successful answer, from the first one on to the end
+ * @param durationNs the time from the start of the measurement to its end, or to now if it is still running
+ * @param all the latencies of all successful requests
+ * @param ops the latencies by operation type, with an entry for every type
+ * @param notFound the number of reads whose key did not exist
+ * @param errors the number of requests that failed without taking effect
+ * @param unknown the number of requests with an unknown outcome
+ * @param unsent the number of scheduled requests that were never sent because too many others were in flight
+ * @param longestGapNs the longest time without a successful response, between the first such response and the end of
+ *     the run
  */
 public record BenchResult(
         long durationNs,
@@ -23,7 +25,10 @@ public record BenchResult(
         long unknown,
         long unsent,
         long longestGapNs) {
-    /** Percentiles in microseconds, within 0.1 %; null if nothing was answered. */
+    /**
+     * A request count and latency percentiles in microseconds, accurate to 0.1%. The percentiles are null if no request
+     * succeeded.
+     */
     record Latency(long count, Long p50Us, Long p90Us, Long p99Us, Long p999Us, Long maxUs) {
         static Latency of(Histogram histogram) {
             long count = histogram.getTotalCount();
@@ -44,7 +49,10 @@ public record BenchResult(
         return durationNs == 0 ? 0 : Math.round(count * 1e9 / durationNs);
     }
 
-    /** Rounded up: a gap is never told shorter than it was. */
+    /**
+     * Returns the longest time without a successful response in milliseconds, rounded up so that it is never
+     * understated.
+     */
     long longestGapMs() {
         return (longestGapNs + 999_999) / 1_000_000;
     }

@@ -15,7 +15,7 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code kvctl bench compare}: saved results side by side. */
+/** Implements {@code kvctl bench compare}, which shows saved benchmark results side by side. */
 @Command(
         name = "compare",
         header = "Compare saved results and their settings.",
@@ -44,7 +44,10 @@ final class CompareCommand implements Callable<Integer> {
             "nodes",
             "groups");
 
-    /** What older releases did and did not say; of what is not here nobody knows it. */
+    /**
+     * The implicit values of settings that older releases did not write to their results. Any other missing setting is
+     * unknown.
+     */
     private static final Map<String, String> BEFORE = Map.of("dist", "uniform", "ycsb", "", "rate", "");
 
     private final Shell shell;
@@ -88,7 +91,10 @@ final class CompareCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** That nothing failed is worth a row; that nothing was scanned is not. */
+    /**
+     * Returns true if a metric's value deserves a row in the comparison. Zero is omitted (for example, no scans),
+     * except for the counts of errors and unknown outcomes.
+     */
     private static boolean tells(Object value, String name) {
         return value != null && (!value.equals(0L) || name.equals("errors") || name.equals("unknown"));
     }
@@ -127,7 +133,10 @@ final class CompareCommand implements Callable<Integer> {
         }
     }
 
-    /** The name of the file, or its whole path if another one has the same name. */
+    /**
+     * Returns the column heading for a result: its file name, or its full path if another result has the same file
+     * name.
+     */
     private static String shortName(List<SavedResult> results, int index) {
         List<String> names = results.stream()
                 .map(result -> String.valueOf(Path.of(result.file()).getFileName()))
@@ -154,7 +163,12 @@ final class CompareCommand implements Callable<Integer> {
         }
     }
 
-    /** @param first the row's first cells; the last of them is the field's name */
+    /**
+     * Builds one row of the comparison, with a field's value in each result and optionally its ratio to the first
+     * result.
+     *
+     * @param leadingCells the first cells of the row, the last of which is the field's name
+     */
     private static Object[] cells(List<String> first, List<SavedResult> results, boolean ratios) {
         String name = first.get(first.size() - 1);
         List<Object> cells = new ArrayList<>(first);

@@ -10,25 +10,30 @@ import java.util.function.IntPredicate;
 import kvctl.cli.verify.workload.Timeline;
 
 /**
- * Something that happened to the cluster while it was measured.
+ * A fault, leader election or shard migration that happened during a benchmark.
  *
- * @param fromNs when it began; of an election and a move, when the new leader or owner was seen
- * @param toNs when it was over
- * @param write the longest one that was under way meanwhile, to the shards that it was about; null: none was
+ * @param fromNs when the incident started; for an election or a migration, when the new leader or owner was first
+ *     observed
+ * @param toNs when the incident ended
+ * @param slowestWrite the slowest write to the affected shards that was in flight during the incident, or null if there
+ *     was none
  */
 record Incident(Kind kind, String text, long fromNs, long toNs, TimeSeries.Wait write) {
-    /** What it was. */
+    /** The type of a cluster event during a benchmark. */
     enum Kind {
-        /** Made on purpose. */
+        /** A fault that was injected deliberately. */
         FAULT,
         ELECTION,
         MOVE
     }
 
-    /** A change is seen a little later than it happens, and later still while a node keeps a look waiting. */
+    /**
+     * The maximum delay between a change and its detection. Polling always lags slightly, and lags more while it waits
+     * for an unresponsive node.
+     */
     private static final long SEEN_LATE_NS = 3_000_000_000L;
 
-    /** All that the timeline has until the last answer came, in order. */
+    /** Returns the timeline's faults, elections and migrations up to the last response, in chronological order. */
     static List<Incident> of(Timeline timeline, TimeSeries course) {
         List<Incident> incidents = new ArrayList<>();
         for (Timeline.Trouble fault : timeline.faults()) {
@@ -51,7 +56,10 @@ record Incident(Kind kind, String text, long fromNs, long toNs, TimeSeries.Wait 
         return incidents;
     }
 
-    /** Who answers a write leads or owns, whether a look has seen it yet or not. */
+    /**
+     * Creates the incident for an election or a migration. It is dated by the first write that the new leader or owner
+     * served, if there is one, because that proves the change even before polling detects it.
+     */
     private static Incident of(Kind kind, Timeline.Change change, IntPredicate shards, TimeSeries course) {
         OptionalLong answered = course.handOver(
                 shards,

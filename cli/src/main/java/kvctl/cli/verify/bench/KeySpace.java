@@ -10,8 +10,9 @@ import kvctl.protocol.Shards;
 import kvctl.text.UserException;
 
 /**
- * The keys of a load: the prefix and digits, all of one length, the same for every run with the same options. They are
- * numbered from 0 on, and a load that inserts goes on behind the last. Safe to use from any thread.
+ * Generates the keys of a benchmark. Each key is the prefix followed by digits, all keys have the same length, and runs
+ * with the same options use the same keys. Keys are addressed by an index that starts at 0, and inserts extend the
+ * range. This class is thread-safe.
  */
 final class KeySpace {
     private final Plan.Data data;
@@ -19,7 +20,7 @@ final class KeySpace {
     private final long digitsEnd;
     private final boolean[] wanted;
 
-    /** In order; none of those whose digits are by chance. */
+    /** The sequential keys generated so far, in index order. Random keys are not cached. */
     private final List<byte[]> keys = new ArrayList<>();
 
     private final TreeSet<Integer> underWay = new TreeSet<>();
@@ -36,10 +37,10 @@ final class KeySpace {
     }
 
     /**
-     * The first keys of the shards that are asked for.
+     * Creates a key space from the first keys that belong to the selected shards.
      *
-     * @param shardCount how many shards the cluster has
-     * @throws UserException (usage) if there is no such shard, or there are not so many keys of that length
+     * @param shardCount the number of shards in the cluster
+     * @throws UserException a usage error, if a selected shard does not exist or the key length allows too few keys
      */
     static KeySpace of(Plan.Data data, int shardCount) {
         KeySpace space = new KeySpace(data, wanted(data, shardCount));
@@ -67,7 +68,8 @@ final class KeySpace {
             Arrays.fill(wanted, true);
         }
         int only = Shards.ofPrefix(data.prefixBytes(), shardCount);
-        if (only >= 0 && !wanted[only]) { // Else the search for keys would never end.
+        if (only >= 0 && !wanted[only]) {
+            // Without this check, the search for keys in the selected shards would never finish.
             throw UserException.usage(
                     "All keys with --prefix '" + data.prefix() + "' belong to shard " + only + ", none to "
                             + data.shards().stream().map(String::valueOf).collect(Collectors.joining(", ")) + ".",
@@ -76,7 +78,10 @@ final class KeySpace {
         return wanted;
     }
 
-    /** Adds the next key; false if all digits are used. */
+    /**
+     * Generates the next sequential key that belongs to a selected shard. Returns false if all digit combinations are
+     * used up.
+     */
     private boolean grow() {
         while (digits < digitsEnd) {
             byte[] key = key(digits++);
@@ -98,7 +103,10 @@ final class KeySpace {
         return key;
     }
 
-    /** The key of a number; where there is no room for more, those that are there come again. */
+    /**
+     * Returns the key at an index. If the key length allows no more distinct keys, the index wraps around to the
+     * existing ones.
+     */
     synchronized byte[] get(int number) {
         if (data.keys() == Plan.Data.RANDOM) {
             return byChance(number);
@@ -120,12 +128,14 @@ final class KeySpace {
         return Shards.of(key, wanted.length);
     }
 
-    /** How many keys there are: all below the first whose put is not answered. */
+    /**
+     * Returns the number of keys available for reading, which are those below the first insert that is still in flight.
+     */
     synchronized int count() {
         return underWay.isEmpty() ? count : underWay.first();
     }
 
-    /** The number of a key that was not there yet, and is once {@link #inserted} is called. */
+    /** Allocates the index of a new key. The key becomes available for reading after {@link #inserted} is called. */
     synchronized int insert() {
         underWay.add(count);
         return count++;
@@ -135,12 +145,12 @@ final class KeySpace {
         underWay.remove(number);
     }
 
-    /** The number of a key that is there, if any is. */
+    /** Picks the index of an existing key according to the given distribution. Returns 0 if there are no keys yet. */
     int choose(Workload.Choice choice, SplittableRandom random) {
         int there = Math.max(1, count());
         return switch (choice) {
             case UNIFORM -> random.nextInt(there);
-            // Over the keys of the beginning, or each insert would make others popular.
+            // Hash over the initial keys only; otherwise every insert would change which keys are popular.
             case ZIPF ->
                 (int) Math.floorMod(mixed(Zipf.HUGE.rank(random.nextDouble())), (long) Math.max(1, data.keys()));
             case LATEST -> (int) Math.max(0, there - 1 - newest(there).rank(random.nextDouble()));
@@ -154,7 +164,7 @@ final class KeySpace {
         return newest;
     }
 
-    /** Neighbours get numbers that have nothing to do with each other. */
+    /** Hashes a number so that consecutive inputs produce unrelated outputs. */
     private static long mixed(long number) {
         long mixed = (number + 1) * 0x9e3779b97f4a7c15L;
         mixed = (mixed ^ mixed >>> 32) * 0xd6e8feb86659fd93L;

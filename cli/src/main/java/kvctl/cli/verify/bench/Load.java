@@ -13,15 +13,19 @@ import kvctl.client.Result;
 import kvctl.cluster.view.Time;
 
 /**
- * Clients that send requests side by side until they are stopped or all are sent: each the next one when its last is
- * answered, or if the plan has a rate, when one is due and a client is free. They have no threads: each goes on where
- * its answer arrives. Safe to use from any thread.
+ * Generates benchmark load from concurrent clients until it is stopped or all requests have been sent. In a closed-loop
+ * run, each client sends its next request when the previous one completes. In an open-loop run, a request is sent when
+ * it is due and a client is idle. Clients have no threads of their own and continue on the thread that delivers their
+ * response. This class is thread-safe.
  */
 public final class Load {
-    /** Who fails at once (all nodes down) should wait a little, or the loop turns as fast as it can. */
+    /**
+     * How long a client waits after a failure. Without this delay, immediate failures (when all nodes are down) would
+     * cause a busy loop.
+     */
     private static final long BACK_OFF_MS = 20;
 
-    /** As in YCSB. */
+    /** The maximum number of rows per scan, as in YCSB. */
     private static final int SCAN_ROWS_MAX = 100;
 
     private final Plan plan;
@@ -35,7 +39,7 @@ public final class Load {
     private final CompletableFuture<Void> done = new CompletableFuture<>();
     private final AtomicReference<Throwable> bug = new AtomicReference<>();
 
-    /** Clients with nothing to do, and below it what they share. */
+    /** The clients that have no request in flight. This queue's monitor also guards the three fields below. */
     private final Deque<Client> free = new ArrayDeque<>();
 
     private long sent;
@@ -55,10 +59,10 @@ public final class Load {
     }
 
     /**
-     * Starts the plan's clients.
+     * Creates a load generator and starts the plan's clients.
      *
-     * @param connections the clients take turns in choosing one
-     * @param course begins now; null: nobody wants to know it
+     * @param connections the connections, which are assigned to the clients round-robin
+     * @param timeSeries a time series that starts now and receives every completed request, or null if none is needed
      */
     static Load start(Plan plan, KeySpace keys, List<KvClient> connections, Time time, TimeSeries course) {
         Load load = new Load(plan, keys, time, course);
@@ -73,7 +77,7 @@ public final class Load {
         return statistics;
     }
 
-    /** Sends nothing any more. What is under way is still waited for, see {@link #await}. */
+    /** Stops sending new requests. Use {@link #await} to wait for those that are still in flight. */
     void stop() {
         long nowNs = time.nowNs();
         synchronized (free) {
@@ -85,9 +89,9 @@ public final class Load {
     }
 
     /**
-     * Waits until everything that is to be sent is sent and answered.
+     * Waits until all requests have been sent and have completed.
      *
-     * @return false if that is not so after {@code ms}
+     * @return false if that has not happened within {@code timeoutMs}
      */
     boolean await(long ms) throws InterruptedException {
         boolean isDone = time.await(done, ms);
@@ -104,7 +108,10 @@ public final class Load {
         sendDue();
     }
 
-    /** Gives free clients what is due, and comes again when the next request is. */
+    /**
+     * Dispatches the requests that are due to idle clients, and schedules itself to run again when the next request is
+     * due.
+     */
     private void sendDue() {
         while (true) {
             Client client;
@@ -112,7 +119,7 @@ public final class Load {
             long dueNs;
             synchronized (free) {
                 if (free.isEmpty()) {
-                    return; // Who gets free comes here.
+                    return; // This method runs again when a client becomes idle.
                 }
                 long nowNs = time.nowNs();
                 dueNs = plan.isOpen() ? beginNs + (long) (sent * 1e9 / plan.rate()) : nowNs;
@@ -131,7 +138,10 @@ public final class Load {
         }
     }
 
-    /** A pace needs a timer finer than milliseconds, so it works on real time only. */
+    /**
+     * Schedules the next dispatch of requests. Pacing needs a timer with sub-millisecond resolution, so it always uses
+     * real time rather than the simulated clock.
+     */
     private void comeAgainIn(long ns) {
         if (!waits) {
             waits = true;
@@ -160,14 +170,18 @@ public final class Load {
         done.complete(null);
     }
 
-    /** @param inserted number of the new key that it brings; -1: none */
+    /**
+     * A request that is in flight.
+     *
+     * @param insertedIndex the index of the new key that the request inserts, or -1 if it is not an insert
+     */
     private record Sent(Workload.Op op, byte[] key, int inserted, long dueNs) {}
 
     /**
-     * What came back.
+     * The result of a successful benchmark request.
      *
-     * @param found there was what was asked for
-     * @param node that answered, for {@code groupId}; null: several
+     * @param found whether the requested data existed
+     * @param node the node that served the request for group {@code groupId}, or null if several nodes were involved
      */
     private record Answer(boolean found, String node, int groupId) {
         static final Answer NONE = new Answer(false, null, Result.NO_GROUP);
@@ -177,7 +191,7 @@ public final class Load {
         }
     }
 
-    /** One request at a time, on any thread. */
+    /** A logical client, which has at most one request in flight and may run on any thread. */
     private final class Client {
         private final KvClient client;
         private final SplittableRandom random;
@@ -187,7 +201,11 @@ public final class Load {
             this.random = random;
         }
 
-        /** @param dueNs the wait counts from here */
+        /**
+         * Chooses an operation and a key, and sends the request.
+         *
+         * @param dueNs the time from which the request's latency is measured
+         */
         void send(int number, long dueNs) {
             try {
                 Workload workload = plan.workload();
@@ -196,7 +214,8 @@ public final class Load {
                 int key = plan.fill() ? number : inserts ? keys.insert() : keys.choose(workload.choice(), random);
                 Sent request = new Sent(op, keys.get(key), inserts ? key : -1, dueNs);
                 request(op, request.key()).whenComplete((answer, error) -> answered(request, answer, error));
-            } catch (RuntimeException | Error e) { // Futures would swallow it, and nobody would ever be done.
+            } catch (RuntimeException | Error e) {
+                // The future would swallow the exception, and the run would never finish.
                 broken(e);
             }
         }
@@ -235,7 +254,8 @@ public final class Load {
                     statistics.failed(KvClient.failure(error));
                     time.later(BACK_OFF_MS, () -> isFree(this));
                 }
-            } catch (RuntimeException | Error e) { // As above.
+            } catch (RuntimeException | Error e) {
+                // The future would swallow the exception, and the run would never finish.
                 broken(e);
             }
         }

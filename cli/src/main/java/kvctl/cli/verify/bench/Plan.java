@@ -6,16 +6,17 @@ import kvctl.protocol.Limits;
 import kvctl.text.UserException;
 
 /**
- * What a load does.
+ * The validated configuration of a benchmark run.
  *
- * @param clients most requests under way at a time
- * @param connections clients of the protocol ({@link kvctl.client.KvClient}) that these share
- * @param rate requests that are due in each second; 0: each client sends its next one when the last is answered
- * @param requests how many are sent in all; 0: as many as the time allows
- * @param durationMs how long requests are sent; 0: until all are
- * @param warmupMs load before the measurement
- * @param fill every key is put once, in order; nothing else
- * @param workload what is sent otherwise
+ * @param clients the maximum number of requests in flight
+ * @param connections the number of {@link kvctl.client.KvClient} instances that the clients share
+ * @param rate the number of requests scheduled per second, or 0 for a closed loop in which each client waits for its
+ *     previous response
+ * @param requests the total number of requests, or 0 to send as many as the duration allows
+ * @param durationMs how long to send requests, or 0 to continue until all have been sent
+ * @param warmupMs how long to apply load before the measurement starts
+ * @param fill whether to write every key once, in order, and do nothing else
+ * @param workload the request mix, which is used unless {@code fill} is set
  */
 record Plan(
         int clients,
@@ -32,10 +33,14 @@ record Plan(
     static final int KEYS_MAX = 1_000_000;
     static final int RATE_MAX = 1_000_000;
 
-    /** More would only wait inside of the connection. */
+    /** A connection allows only this many requests in flight, so additional clients would only queue inside it. */
     static final int CLIENTS_PER_CONNECTION_MAX = Limits.SESSION_WINDOW;
 
-    /** @throws UserException (usage) if a value is out of its bounds or two do not fit together */
+    /**
+     * Validates the benchmark settings.
+     *
+     * @throws UserException a usage error, if a value is out of range or two values conflict
+     */
     Plan {
         within("--clients", clients, 1, CLIENTS_MAX);
         within("--connections", connections, 1, CONNECTIONS_MAX);
@@ -52,20 +57,27 @@ record Plan(
     }
 
     /**
-     * Keys and values.
+     * Describes the keys and values that a benchmark uses.
      *
-     * @param keys how many there are before anything is put; {@link #RANDOM}
-     * @param keyBytes length of a key, with its prefix
-     * @param valueBytes length of a value
-     * @param seed of keys, values and the order of requests
-     * @param prefix of all keys
-     * @param shards only keys of these; empty: of all
+     * @param keys the initial number of keys, or {@link #RANDOM}
+     * @param keyBytes the length of a key, including its prefix
+     * @param valueBytes the length of a value
+     * @param seed the random seed for the keys, the values and the order of requests
+     * @param prefix the prefix of all keys
+     * @param shards the shards to which keys are restricted, or an empty list for all shards
      */
     record Data(int keys, int keyBytes, int valueBytes, long seed, String prefix, List<Integer> shards) {
-        /** Each put brings a new key with digits by chance, and reads ask for one of those. */
+        /**
+         * A special key count meaning that each put inserts a new random key, and each read requests one of the
+         * inserted keys.
+         */
         static final int RANDOM = 0;
 
-        /** @throws UserException (usage) as above */
+        /**
+         * Validates the key and value settings.
+         *
+         * @throws UserException a usage error, if a value is out of range or the prefix fills the whole key
+         */
         Data {
             if (keys != RANDOM) {
                 within("--keys", keys, 1, KEYS_MAX);
@@ -84,22 +96,25 @@ record Plan(
         }
     }
 
-    /** Requests are sent when they are due, not when others are answered. */
+    /**
+     * Returns true if the load is open-loop, which means that requests are sent on a fixed schedule regardless of
+     * responses.
+     */
     boolean isOpen() {
         return rate > 0;
     }
 
-    /** How many requests that are. */
+    /** Returns the total number of requests that an open-loop run schedules. */
     long due() {
         return requests > 0 ? requests : Math.max(1, rate * durationMs / 1_000);
     }
 
-    /** Puts all keys once, as fast as it goes. */
+    /** Returns a plan that writes every key once, as fast as possible. */
     Plan filling() {
         return new Plan(clients, connections, 0, data.keys(), 0, 0, true, workload, data);
     }
 
-    /** The load before the measurement. */
+    /** Returns the plan for the warm-up phase that precedes the measurement. */
     Plan warmingUp() {
         return new Plan(clients, connections, rate, 0, warmupMs, 0, false, workload, data);
     }
@@ -110,7 +125,7 @@ record Plan(
         }
     }
 
-    /** The shards of {@code 1,2,5}. */
+    /** Parses a comma-separated list of shard numbers, such as {@code 1,2,5}, and drops duplicates. */
     static List<Integer> shards(String text) {
         List<Integer> shards = new java.util.ArrayList<>();
         for (String each : text.split(",", -1)) {
@@ -127,7 +142,7 @@ record Plan(
         return shards;
     }
 
-    /** At most four digits; -1 if it is something else. */
+    /** Parses a number of at most four digits. Returns -1 for any other text. */
     static int number(String text) {
         return text.matches("[0-9]{1,4}") ? Integer.parseInt(text) : -1;
     }

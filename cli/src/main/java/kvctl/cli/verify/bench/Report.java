@@ -16,7 +16,10 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
 
-/** Writes what was measured: tables for humans, one flat row with everything in all other formats. */
+/**
+ * Prints benchmark results, either as human-readable tables or, in all other output formats, as one flat row with every
+ * metric and setting.
+ */
 final class Report {
     private static final String KIND = "bench";
 
@@ -27,8 +30,11 @@ final class Report {
     private final List<Object> cells = new ArrayList<>();
 
     /**
-     * @param reads how it is read, {@code ack} when writes are acknowledged; null: as the topology says
-     * @throws UserException (usage) if it can't be written in the chosen format: to be known before the load runs
+     * Creates the writer. It validates the output format now, so that an error is reported before the benchmark runs.
+     *
+     * @param reads the read consistency level, or null for the topology's default
+     * @param ack when writes are acknowledged, or null for the topology's default
+     * @throws UserException a usage error, if the results cannot be written in the selected output format
      */
     Report(Shell shell, Reads reads, Ack ack) {
         this.shell = shell;
@@ -41,8 +47,10 @@ final class Report {
     }
 
     /**
-     * @param map of the cluster
-     * @param node what one of its nodes says; null if none answered
+     * Prints the results of a benchmark run in the selected output format.
+     *
+     * @param map the cluster's shard map
+     * @param node the status of any one node, or null if no node responded
      */
     void write(Plan plan, BenchResult figures, ShardMap map, NodeStatus node) {
         if (shell.writesTable()) {
@@ -63,7 +71,7 @@ final class Report {
         }
     }
 
-    /** What was measured on what, in a few words each. */
+    /** Returns short descriptions of the workload and the cluster for the HTML report. */
     List<String> words(Plan plan, ShardMap map, NodeStatus node) {
         Plan.Data data = plan.data();
         Workload sent = plan.workload();
@@ -125,7 +133,7 @@ final class Report {
         }
     }
 
-    /** What tables have beside the latencies. */
+    /** Adds the columns of the summary table that is printed below the latency table. */
     private void rest(Plan plan, BenchResult figures) {
         number("errors", figures.errors());
         number("unknown", figures.unknown());
@@ -182,7 +190,10 @@ final class Report {
         add(Column.text("ack"), ack);
     }
 
-    /** Columns that came later stand behind the others, where nobody counts on another one. */
+    /**
+     * Adds the columns that were introduced in later releases. They follow the original columns, so that scripts can
+     * rely on the positions of those.
+     */
     private void more(Plan plan, BenchResult figures) {
         for (Op op : List.of(Op.SCAN, Op.RMW)) {
             number(op.word() + "s", figures.ops().get(op).count());

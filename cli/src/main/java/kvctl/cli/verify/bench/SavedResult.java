@@ -14,9 +14,10 @@ import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
 
 /**
- * What {@code bench -o json} wrote into a file, of this release or another one.
+ * A benchmark result that was saved to a file with {@code bench -o json}, by this or any other release.
  *
- * @param fields numbers as Long, all else as String or null, in the order of the file
+ * @param fields the top-level fields in file order; integers are {@code Long}, and all other values are {@code String}
+ *     or null
  */
 record SavedResult(String file, Map<String, Object> fields) {
     private static final String SCHEMA = "kvctl/bench/1";
@@ -26,7 +27,11 @@ record SavedResult(String file, Map<String, Object> fields) {
             .enable(JsonReadFeature.ALLOW_BACKSLASH_ESCAPING_ANY_CHARACTER)
             .build();
 
-    /** @throws UserException (usage) if the file has no result of bench */
+    /**
+     * Reads a saved benchmark result from a JSON file.
+     *
+     * @throws UserException a usage error, if the file does not contain exactly one benchmark result
+     */
     static SavedResult read(Path file) {
         String text = text(file);
         Map<String, Object> fields = new LinkedHashMap<>();
@@ -47,7 +52,7 @@ record SavedResult(String file, Map<String, Object> fields) {
                 isAll = json.nextToken() == null;
             }
         } catch (IOException e) {
-            // The fields before it say what the file is.
+            // The checks below use the fields parsed so far to report what kind of file this is.
         }
         Object schema = fields.get("schema");
         if (text.isBlank()) {

@@ -8,10 +8,11 @@ import kvctl.client.KvException;
 import org.HdrHistogram.Histogram;
 
 /**
- * Counts answers and failures. Times are nanoseconds of one clock, given by the caller. Safe to use from any thread.
+ * Collects the latencies and failure counts of a benchmark run. The caller supplies all timestamps, in nanoseconds from
+ * a single clock. This class is thread-safe.
  *
- * <p>What is answered after {@link #end} counts with its latency, since it was sent before; but the time after the end
- * is no gap, because nothing is sent in it.
+ * <p>A response that arrives after {@link #end} still contributes its latency, because its request was sent during the
+ * run. The time after the end does not count as a gap, because no requests are sent then.
  */
 final class Statistics {
     private static final long MOST_US = TimeUnit.HOURS.toMicros(24);
@@ -38,8 +39,10 @@ final class Statistics {
     }
 
     /**
-     * @param found false: a read of a key that is not there, which is an answer like any other
-     * @param sentNs when the request was sent, or when it was due, whether it was sent then or not
+     * Records a successful request and its latency.
+     *
+     * @param found false for a read of a missing key, which still counts as a success
+     * @param sentNs when the request was sent or, in an open-loop run, when it was scheduled to be sent
      */
     synchronized void answered(Workload.Op op, boolean found, long sentNs, long nowNs) {
         latencies.get(op).recordValue(Math.min(MOST_US, Math.max(0, nowNs - sentNs) / 1_000));
@@ -48,7 +51,7 @@ final class Statistics {
         if (!heard) {
             heard = true;
             lastAnswerNs = atNs;
-        } else if (atNs - lastAnswerNs > 0) { // Threads may come here in another order than they read the clock.
+        } else if (atNs - lastAnswerNs > 0) { // Threads may arrive here in a different order than they read the clock.
             longestGapNs = Math.max(longestGapNs, atNs - lastAnswerNs);
             lastAnswerNs = atNs;
         }
@@ -64,7 +67,10 @@ final class Statistics {
         lastFailure = failure;
     }
 
-    /** No request is sent any more, although {@code left} more were due. Only the first call counts. */
+    /**
+     * Marks the end of the run, at which {@code unsentCount} scheduled requests had not been sent. Only the first call
+     * has an effect.
+     */
     synchronized void end(long nowNs, long left) {
         if (!ended) {
             ended = true;
@@ -73,7 +79,9 @@ final class Statistics {
         }
     }
 
-    /** As it is now, or if it has ended, as it was then and with the answers since. */
+    /**
+     * Returns the results so far. After the run has ended, the duration is fixed but late responses are still included.
+     */
     synchronized BenchResult figures(long nowNs) {
         long untilNs = ended ? endNs : nowNs;
         Histogram all = new Histogram(MOST_US, 3);
@@ -94,7 +102,7 @@ final class Statistics {
                 Math.max(longestGapNs, openGapNs));
     }
 
-    /** The failures by kind, and the words of the last; null if there was none. */
+    /** Returns the failure counts by error code and the message of the last failure, or null if no request failed. */
     synchronized String failures() {
         if (lastFailure == null) {
             return null;
@@ -105,7 +113,7 @@ final class Statistics {
                 + "; the last: " + lastFailure.getMessage();
     }
 
-    /** Null if there was none. */
+    /** Returns the most recent request failure, or null if no request failed. */
     synchronized KvException lastFailure() {
         return lastFailure;
     }
