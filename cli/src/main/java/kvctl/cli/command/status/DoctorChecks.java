@@ -21,25 +21,34 @@ import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
 import kvctl.text.Durations;
 
-/** The checks of {@code doctor}. They judge what was gathered, and ask nothing themselves. */
+/**
+ * The health checks of the {@code doctor} command. They evaluate information that has already been gathered and send no
+ * requests themselves.
+ */
 final class DoctorChecks {
     private static final long DAY_MS = 86_400_000;
     private static final long CLOCK_MS = 2_000;
 
-    /** A node serves 1024 clients of its own protocol and as many others, and has files, too. */
+    /**
+     * The lowest open file limit that causes no warning. A node serves up to 1024 native protocol clients and as many
+     * HTTP or RESP clients, and also needs descriptors for its files.
+     */
     private static final long FILES_LEAST = 4096;
 
     private static final long CERTIFICATE_URGENT_MS = 7 * DAY_MS;
     private static final long BACKUP_MS = 2 * DAY_MS;
 
     /**
-     * A node's answer.
+     * A node's host health report, with the local times of the request and the response for estimating clock skew.
      *
-     * @param askedMs when the question left, by this machine's clock
-     * @param answeredMs when the answer came
+     * @param sentMs when the request was sent, by this machine's clock
+     * @param receivedMs when the response arrived, by this machine's clock
      */
     record Answer(Vitals vitals, long askedMs, long answeredMs) {
-        /** How far the node's clock is certainly ahead; a slow answer proves less. */
+        /**
+         * Returns the smallest clock skew consistent with this sample, which is positive if the node's clock is ahead.
+         * The slower the response, the less skew can be proven.
+         */
         long aheadMs() {
             long nodeMs = vitals.nowMs();
             return nodeMs > answeredMs ? nodeMs - answeredMs : Math.min(0, nodeMs - askedMs);
@@ -47,14 +56,14 @@ final class DoctorChecks {
     }
 
     /**
-     * What this machine knows without asking a node.
+     * The information that is available on this machine without contacting a node.
      *
-     * @param kvctl how a command for this cluster begins
-     * @param isLocal kvctl has started the nodes, on this machine
-     * @param data flaws of the data directories on this machine, by node
-     * @param wiped nodes whose data directory is gone
-     * @param secrets tokens and keys that all users can read
-     * @param ends of the client's certificate; null if it has none
+     * @param commandPrefix {@code kvctl} with the options needed to reach this cluster
+     * @param isLocal whether kvctl started the nodes on this machine
+     * @param dataDirProblems the permission problems of the data directories on this machine, by node name
+     * @param wiped the nodes whose data directory is missing
+     * @param exposedSecrets the token and key files that all users can read
+     * @param certificateExpiry the expiry times of the client's certificate, or null if it has none
      */
     record Here(
             String cluster,
@@ -78,8 +87,10 @@ final class DoctorChecks {
     }
 
     /**
-     * @param builds by node id
-     * @param answers by the names of the nodes; an older release gives none
+     * Runs all checks and returns their findings.
+     *
+     * @param builds the build that each node runs, by node id
+     * @param samples the health reports by node name; nodes of older releases provide none
      */
     static List<Finding> of(Here here, ClusterView view, Map<Integer, String> builds, Map<String, Answer> answers) {
         DoctorChecks exam = new DoctorChecks(here, answers);
@@ -97,7 +108,9 @@ final class DoctorChecks {
         return exam.findings;
     }
 
-    /** The checks that need no node, for a cluster that does not answer: they may find out why. */
+    /**
+     * Reports that the cluster is unreachable and runs the checks that need no node, since they may reveal the cause.
+     */
     static List<Finding> without(Here here, String why, String advice) {
         DoctorChecks exam = new DoctorChecks(here, Map.of());
         exam.check = "nodes";
@@ -111,14 +124,19 @@ final class DoctorChecks {
         findings.add(new Finding(level, check, node, text, advice));
     }
 
-    /** Ends a check: says this if it has found nothing. */
+    /**
+     * Completes the current check by adding an OK finding with the given text, unless the check already has a finding.
+     */
     private void otherwise(String text) {
         if (findings.stream().noneMatch(finding -> finding.check().equals(check))) {
             add(OK, null, text, null);
         }
     }
 
-    /** As {@link #otherwise}, for a check that has had nothing to look at unless a node has told its vitals. */
+    /**
+     * Acts like {@link #passIfNoFindings}, but only if at least one node sent a health report, because the check had
+     * nothing to examine otherwise.
+     */
     private void otherwiseIfTold(String text) {
         if (!answers.isEmpty()) {
             otherwise(text);
@@ -190,7 +208,7 @@ final class DoctorChecks {
                     "Bring back the nodes that are missing or cut off. " + command("timeline")
                             + " shows the elections.");
         }
-        // A group of one or two nodes never could lose one.
+        // Groups of one or two nodes can never tolerate a failure, so they cause no warning.
         List<FaultTolerance> last = all.stream()
                 .filter(group -> group.quorum().isServing()
                         && group.quorum().spare() == 0
@@ -224,7 +242,7 @@ final class DoctorChecks {
             List<String> apart = new ArrayList<>();
             for (Vitals.Link link : vitals.links()) {
                 if (wiped.contains(node) || wiped.contains(link.peer())) {
-                    continue; // The empty disk is the reason, and has been told.
+                    continue; // The cause is the empty disk, which has already been reported.
                 }
                 if (!link.refusal().isEmpty()) {
                     add(
@@ -255,7 +273,8 @@ final class DoctorChecks {
     private void folders() {
         check = "folders";
         Map<String, List<FileFlaw>> data = new TreeMap<>(here.data());
-        eachNode((node, vitals) -> data.put(node, vitals.flaws())); // It may run as another user than this command.
+        // Prefer the node's own report, because the node may run as a different user than this command.
+        eachNode((node, vitals) -> data.put(node, vitals.flaws()));
         data.forEach((node, flaws) -> flaws.forEach(flaw -> flaw(node, flaw)));
         here.secrets().forEach(flaw -> flaw(null, flaw));
         if (!data.isEmpty()) {
@@ -380,7 +399,11 @@ final class DoctorChecks {
         }
     }
 
-    /** @param node null: the client's */
+    /**
+     * Adds a finding if the certificate or its certificate authority has expired or expires soon.
+     *
+     * @param node the node that uses the certificate, or null for the client
+     */
     private void certificate(String node, Tls.Ends ends) {
         if (!ends.isSoon(here.nowMs())) {
             return;
@@ -443,7 +466,7 @@ final class DoctorChecks {
 
     private void backup() {
         check = "backup";
-        // By each node's own clock, which may be wrong.
+        // Each age is computed from the node's own clock, which may differ from this machine's.
         long ageMs = answers.values().stream()
                 .map(Answer::vitals)
                 .filter(vitals -> vitals.backupMs() > 0)
@@ -458,7 +481,9 @@ final class DoctorChecks {
         otherwiseIfTold(text);
     }
 
-    /** A hint as a sentence; one that is a command stays as it can be typed. */
+    /**
+     * Converts a hint to a capitalized sentence. A hint that is a command is left unchanged so that it can be copied.
+     */
     static String sentence(String hint) {
         if (hint.startsWith("kvctl ")) {
             return hint;

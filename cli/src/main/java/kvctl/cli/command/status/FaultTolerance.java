@@ -13,9 +13,10 @@ import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 
 /**
- * What is said of the nodes that a group can still lose.
+ * Describes in sentences how many more node failures a replica group can tolerate.
  *
- * @param walls what keeps its nodes from each other, if faults do; else empty
+ * @param partitionFaults a description of the injected faults that separate the group's nodes, or an empty string if
+ *     there are none
  */
 public record FaultTolerance(String group, QuorumHealth quorum, String walls) {
     private static final int NAMES_MOST = 6;
@@ -25,12 +26,19 @@ public record FaultTolerance(String group, QuorumHealth quorum, String walls) {
         return new FaultTolerance(group.name(), view.quorum(group), walls.isEmpty() ? "" : Partitions.inForce(walls));
     }
 
-    /** One sentence for all groups that are equally well off, the best first; then one for each that doesn't serve. */
+    /**
+     * Returns one sentence for each set of available groups that tolerate the same number of failures, most tolerant
+     * first, followed by one sentence for each unavailable group.
+     */
     public static List<String> sentences(List<FaultTolerance> groups) {
         return sentences(groups, groups.size());
     }
 
-    /** The sentences for some of a cluster's groups. @param all how many it has */
+    /**
+     * Describes the fault tolerance of a subset of a cluster's groups.
+     *
+     * @param totalGroups the number of groups in the cluster
+     */
     static List<String> sentences(List<FaultTolerance> groups, int all) {
         Map<Integer, List<FaultTolerance>> serving = groups.stream()
                 .filter(group -> group.quorum.isServing())
@@ -53,7 +61,10 @@ public record FaultTolerance(String group, QuorumHealth quorum, String walls) {
         return sentences;
     }
 
-    /** All that is known of a group whose program tells no roles. */
+    /**
+     * Describes a group whose external program does not report Raft roles, so that only the connectivity of its nodes
+     * is known.
+     */
     public static String untold(QuorumHealth quorum) {
         return quorum.together() + " of " + quorum.members()
                 + " nodes run and reach each other; the program tells no roles";

@@ -3,16 +3,16 @@ package kvctl.cli.command.status;
 import java.util.Locale;
 
 /**
- * One result of {@code doctor}.
+ * One result of a {@code doctor} health check.
  *
- * @param check what was looked at
- * @param node null if the finding is not about one node
- * @param advice what to do; null if nothing
+ * @param check the name of the check
+ * @param node the node concerned, or null if the finding is not about a single node
+ * @param advice the recommended action, or null if there is none
  */
 record Finding(Level level, String check, String node, String text, String advice) {
     enum Level {
         OK,
-        /** The cluster serves, and somebody should see to it. */
+        /** The cluster is serving requests but needs attention. */
         WARNING,
         /** Something has failed, or is about to. */
         PROBLEM;

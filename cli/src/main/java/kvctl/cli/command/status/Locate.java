@@ -13,6 +13,7 @@ import kvctl.protocol.Shards;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/** The {@code locate} command, which prints the shard, group, leader and replicas responsible for each key. */
 @Command(
         name = "locate",
         header = "Show where keys are stored: shard, group, leader and replicas.",

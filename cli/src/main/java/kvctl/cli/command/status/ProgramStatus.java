@@ -12,7 +12,10 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 
-/** The table of {@code status} for a cluster of somebody's own program: one group, of which is known what the program tells. */
+/**
+ * Prints the {@code status} table for a cluster that runs an external program. Such a cluster has a single group, and
+ * its Raft state is known only as far as the program reports it.
+ */
 final class ProgramStatus {
     private ProgramStatus() {}
 
@@ -32,7 +35,8 @@ final class ProgramStatus {
             view.nodes().forEach(node -> row(rows, view, node, node.replica(group.groupId())));
         }
         FaultTolerance spare = FaultTolerance.of(view, group);
-        // Redis has a master, but no majority has a say in it.
+        // Omit the quorum summary for a program with its own port that reports roles: Redis, for example, has a master
+        // that no majority elects.
         if (spare.quorum().isUntold()
                 || !ProgramHostDir.hasPorts(shell.connection().target().dir())) {
             FaultTolerance.sentences(List.of(spare)).forEach(shell.console()::line);

@@ -6,8 +6,9 @@ import kvctl.cli.core.output.Console;
 import kvctl.protocol.ShardMap;
 
 /**
- * All shards at one glance: a cell for each, with its group's sign and colour; {@code >} behind it: it is leaving. The
- * sign is the last letter of the group's name if that tells all groups apart, else its place among them.
+ * Draws all shards as a grid. Each cell shows the symbol and color of the owning group, followed by {@code >} if the
+ * shard is migrating. A group's symbol is the last character of its name if that distinguishes all groups, and
+ * otherwise its position in the list of groups.
  */
 public final class ShardDrawing {
     private static final String SIGNS = "123456789abcdefghijklmnopqrstuvwxyz";

@@ -12,6 +12,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
 import picocli.CommandLine.Command;
 
+/** The {@code shards} command, which lists each shard with its owning group, state, size and request counts. */
 @Command(
         name = "shards",
         header = "Show which group owns which shard, and how much data is in it.",

@@ -3,11 +3,11 @@ package kvctl.cli.command.status;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Shards as short text. */
+/** Summarizes the shards that a group owns, as compact ranges or as a count. */
 public final class ShardRanges {
     private ShardRanges() {}
 
-    /** The shards of a group: {@code 0-3, 7}. */
+    /** Formats the shards owned by a group as ranges, for example {@code 0-3, 7}. */
     public static List<String> of(int[] shardGroups, int groupId) {
         List<String> ranges = new ArrayList<>();
         for (int first = 0; first < shardGroups.length; first++) {

@@ -12,12 +12,13 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
 
 /**
- * The shards as the leaders of their groups describe them.
+ * A snapshot of the state of all shards, as reported by the leaders of their groups.
  *
- * @param known by group id, then by shard id; a group without a leader that answers says nothing
+ * @param statusByGroup the shard statuses by group id and then by shard id; a group has no entry if it has no leader or
+ *     its leader did not respond
  */
 public record ShardsView(ClusterView cluster, Map<Integer, Map<Integer, ShardStatus>> known) {
-    /** Asks which nodes lead, and then those. */
+    /** Finds the leader of each data group and then fetches the shard statuses from those leaders. */
     public static CompletableFuture<ShardsView> ask(KvClient client) {
         return ClusterView.ask(client, null).thenCompose(cluster -> askLeaders(client, cluster));
     }
@@ -54,22 +55,29 @@ public record ShardsView(ClusterView cluster, Map<Integer, Map<Integer, ShardSta
         return cluster.map();
     }
 
-    /** What the group's leader says of the shard; null if it says nothing. */
+    /**
+     * Returns the shard's status as reported by the leader of the given group, or null if that leader reported none.
+     */
     public ShardStatus status(int shardId, int groupId) {
         return known.getOrDefault(groupId, Map.of()).get(shardId);
     }
 
-    /** What the leader of the shard's owner says of it. */
+    /**
+     * Returns the shard's status as reported by the leader of the group that owns it, or null if there is no report.
+     */
     public ShardStatus atOwner(int shardId) {
         return status(shardId, map().shardGroups()[shardId]);
     }
 
-    /** What the leader of the group says of it that is taking it over. */
+    /**
+     * Returns the shard's status as reported by the leader of the migration's target group, or null if there is no
+     * report.
+     */
     public ShardStatus atTarget(int shardId) {
         return status(shardId, map().movingTo()[shardId]);
     }
 
-    /** Null for no group. */
+    /** Returns the name of the group, or null for {@code ShardMap.NO_GROUP}. */
     public String groupName(int groupId) {
         if (groupId == ShardMap.NO_GROUP) {
             return null;
@@ -78,7 +86,7 @@ public record ShardsView(ClusterView cluster, Map<Integer, Map<Integer, ShardSta
         return group == null ? "group " + groupId : group.name();
     }
 
-    /** How much of the shard has arrived where it goes, 0 to 1. */
+    /** Returns the fraction of the shard, from 0 to 1, that has been copied to the target group. */
     public double arrived(int shardId) {
         ShardStatus target = atTarget(shardId);
         if (target == null) {
@@ -90,7 +98,7 @@ public record ShardsView(ClusterView cluster, Map<Integer, Map<Integer, ShardSta
         return target.totalBytes() <= 0 ? 0 : Math.min(0.99, (double) target.copiedBytes() / target.totalBytes());
     }
 
-    /** Bytes that have arrived of each shard that is on its way. */
+    /** Returns the number of bytes copied so far for each migrating shard, by shard id. */
     public Map<Integer, Long> copied() {
         Map<Integer, Long> copied = new HashMap<>();
         for (int shard = 0; shard < map().movingTo().length; shard++) {
@@ -101,7 +109,7 @@ public record ShardsView(ClusterView cluster, Map<Integer, Map<Integer, ShardSta
         return copied;
     }
 
-    /** What the shard's move waits for, in a few words; null if it goes on. */
+    /** Returns a short description of what the shard's migration is waiting for, or null if it is making progress. */
     public String waitsFor(int shardId) {
         String held = heldBy(shardId);
         if (held != null) {
@@ -115,10 +123,13 @@ public record ShardsView(ClusterView cluster, Map<Integer, Map<Integer, ShardSta
         if (owner != null && !owner.waitsFor().isEmpty()) {
             return owner.waitsFor();
         }
-        return target == null ? "its turn" : null; // A group takes in a few shards at a time.
+        return target == null ? "its turn" : null; // A group receives only a few shards at a time.
     }
 
-    /** What keeps the shard where it is until somebody does something about it; null if nothing does. */
+    /**
+     * Returns what blocks the shard's migration and may need an operator's action, namely a pause or a missing leader,
+     * or null if it is not blocked.
+     */
     public String heldBy(int shardId) {
         if (map().steering().paused()) {
             return "moves are paused";

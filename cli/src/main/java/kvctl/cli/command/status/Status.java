@@ -29,6 +29,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
 import picocli.CommandLine.Command;
 
+/** The {@code status} command, which prints the state of a cluster's nodes and groups as the nodes report it. */
 @Command(
         name = "status",
         header = "Show the cluster's nodes and groups, as the nodes themselves report them.",
@@ -75,12 +76,20 @@ public final class Status implements Callable<Integer> {
         return 0;
     }
 
-    /** @param versions releases that the nodes run, by node id */
+    /**
+     * Prints the status of the cluster without certificate information.
+     *
+     * @param versions the release that each node runs, by node id
+     */
     public void show(ClusterView view, Map<Integer, String> versions, Target target) {
         show(view, versions, Map.of(), target);
     }
 
-    /** @param ends of the nodes' certificates, by name */
+    /**
+     * Prints the status of the cluster in the selected output format.
+     *
+     * @param certificateExpiries the expiry times of the nodes' certificates, by node name
+     */
     void show(ClusterView view, Map<Integer, String> versions, Map<String, Tls.Ends> ends, Target target) {
         if (shell.settings().format() == Format.JSON) {
             shell.console().line(json(target.name(), view, versions, ends));
@@ -137,12 +146,17 @@ public final class Status implements Callable<Integer> {
         }
     }
 
-    /** Programs know the version as the number alone. */
+    /**
+     * Returns the version number without the build suffix, which is what scripts expect in the {@code version} field.
+     */
     private static String number(String build) {
         return build == null ? null : Build.named(build).number();
     }
 
-    /** The groups that the node leads, those that it follows, and those whose leader it does not follow. */
+    /**
+     * Returns three lists: the groups that the node leads, those in which it follows the leader, and those in which it
+     * does not follow the current leader.
+     */
     private static List<List<String>> standing(ClusterView view, ClusterView.Node node) {
         List<String> leads = new ArrayList<>();
         List<String> follows = new ArrayList<>();
@@ -208,7 +222,10 @@ public final class Status implements Callable<Integer> {
                 + (full.lasts() ? " It is freeing " + unusedBytes / (1 << 20) + " MiB of deleted data." : "");
     }
 
-    /** What a table shows below is behind the others for programs, which know them by their place. */
+    /**
+     * Returns the columns of the node table. Machine-readable output has no separate group table, so it gets extra
+     * group columns, which come after the others because scripts address columns by position.
+     */
     private static Column[] columns(boolean table) {
         List<Column> columns = new ArrayList<>(List.of(
                 Column.text("node").as("  NODE"),
@@ -237,7 +254,7 @@ public final class Status implements Callable<Integer> {
         return List.of(name, line.state().equals("up") ? Color.GREEN : Color.RED);
     }
 
-    /** What the table says of one node; null where an absent node says nothing. */
+    /** One row of the node table. Values that only the node itself can report are null if it does not respond. */
     private record Line(
             String mark,
             String state,
@@ -347,9 +364,12 @@ public final class Status implements Callable<Integer> {
     }
 
     /**
-     * Nodes that are down and are to have replicas of the group, which others have until then; empty if none is waited for.
-     * Nobody says which are new, so they are guessed: one comes for each that goes. Some copy already, and of the others the
-     * leader knows least.
+     * Returns the unresponsive nodes that block a move of the group's replicas, or an empty list if there are none.
+     * These nodes are due to receive replicas that other nodes hold in the meantime.
+     *
+     * <p>No node reports which members are new, so this is a heuristic. It assumes one new member for each departing
+     * one, subtracts those that are already copying, and picks the unresponsive members with the lowest match index at
+     * the leader.
      */
     private static List<String> awaited(ClusterView view, ShardMap.Group group) {
         ClusterView.Node leader = view.leader(group.groupId());
@@ -384,7 +404,10 @@ public final class Status implements Callable<Integer> {
                 .toList();
     }
 
-    /** A sentence about a replica that does not follow its group's leader; null if it does, or can't any more. */
+    /**
+     * Returns a sentence that describes a replica that does not follow its group's leader, or null if the replica
+     * follows the leader or cannot do so because its disk is empty.
+     */
     private static String apart(ClusterView view, ShardMap.Group group, ClusterView.Node node) {
         ClusterView.Node leader = view.leader(group.groupId());
         if (leader == null || node == null || node.apart(group.groupId(), view.leaderId(group.groupId())) == null) {
@@ -414,7 +437,7 @@ public final class Status implements Callable<Integer> {
                 + leader.replica(group.groupId()).term();
     }
 
-    /** Null for the controller, which owns none. */
+    /** Returns the number of shards that the group owns, or null for the controller group, which owns none. */
     private static Long shards(ClusterView view, ShardMap.Group group) {
         if (group.groupId() == ShardMap.CONTROLLER) {
             return null;
@@ -510,7 +533,10 @@ public final class Status implements Callable<Integer> {
         json.name("can_lose").number(view.quorum(group).spare()).close('}');
     }
 
-    /** All nodes that say that they lead: in a cut group two may, and the one with the lower term is behind. */
+    /**
+     * Writes all nodes that claim to lead the group, highest term first. During a partition there may be two, and the
+     * one with the lower term is stale.
+     */
     private static void leaders(Json json, ClusterView view, int groupId) {
         json.name("leaders").open('[');
         view.nodes().stream()
