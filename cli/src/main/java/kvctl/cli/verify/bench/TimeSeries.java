@@ -12,9 +12,10 @@ import java.util.stream.Stream;
 import org.HdrHistogram.Histogram;
 
 /**
- * How a load goes over time, in stretches that get longer with it, and which writes waited longest. Answers count when
- * they come, waits where they began: so a pause is a hole in the one and a peak in the other at the same place. Safe to
- * use from any thread.
+ * Records a benchmark's throughput, latency and slowest writes in time buckets, which are widened as the run gets
+ * longer. A response is counted in the bucket in which it arrives, but its latency in the bucket in which the request
+ * started. A stall therefore appears as a throughput dip and a latency spike at the same position. This class is
+ * thread-safe.
  */
 final class TimeSeries {
     static final int STRETCHES_MAX = 600;
@@ -23,7 +24,7 @@ final class TimeSeries {
     private static final int ANSWERS_MIN = 20;
     private static final long STRETCH_NS = 100_000_000;
 
-    /** Of each stretch no more shards are remembered one by one. */
+    /** Limit on the number of shards for which one time bucket tracks the slowest write. */
     private static final int SHARDS_MAX = 256;
 
     private final long beginNs;
@@ -36,10 +37,10 @@ final class TimeSeries {
     }
 
     /**
-     * A request that was under way.
+     * The start and end time of one request, and the node that served it.
      *
-     * @param fromNs when it was sent, or due
-     * @param node that answered, for {@code groupId}; null: none did
+     * @param fromNs when the request was sent or scheduled to be sent
+     * @param node the node that served the request for group {@code groupId}, or null if no node responded
      */
     record Wait(long fromNs, long toNs, String node, int groupId) {
         long ns() {
@@ -51,15 +52,17 @@ final class TimeSeries {
         }
     }
 
-    /** What happened between two moments. */
+    /** The measurements for one time interval of a benchmark. */
     static final class Stretch {
-        /** In microseconds, of the requests that were sent or due in it; within 1 %. */
+        /**
+         * The latencies of the requests that were sent or scheduled in this bucket, in microseconds and accurate to 1%.
+         */
         final Histogram latency = new Histogram(2);
 
         long answered;
         long failed;
 
-        /** The longest write to each shard that ended in it. */
+        /** For each shard, the slowest write that completed in this bucket. */
         private final Map<Integer, Wait> writes = new HashMap<>();
 
         private void add(Stretch next) {
@@ -77,10 +80,10 @@ final class TimeSeries {
     }
 
     /**
-     * A request has ended.
+     * Records a completed request.
      *
-     * @param shard that it wrote to; -1: it did not write
-     * @param done false: it failed, or nobody knows
+     * @param shard the shard that the request wrote to, or -1 if it was not a write
+     * @param succeeded false if the request failed or its outcome is unknown
      */
     synchronized void ended(int shard, Wait wait, boolean done) {
         if (closed) {
@@ -108,7 +111,7 @@ final class TimeSeries {
         return stretches.get((int) (sinceNs / stretchNs));
     }
 
-    /** Takes nothing more down: what is still not answered would change it while it is read. */
+    /** Stops recording, so that late responses cannot modify the time series while it is being read. */
     synchronized void close() {
         closed = true;
     }
@@ -127,7 +130,10 @@ final class TimeSeries {
         stretchNs *= 2;
     }
 
-    /** Makes stretches so long that chance does not show in each, but leaves some tens of them. */
+    /**
+     * Merges adjacent buckets until they hold enough responses to hide random noise, but leaves at least a few dozen
+     * buckets.
+     */
     synchronized void smooth() {
         long answered =
                 stretches.stream().mapToLong(stretch -> stretch.answered).sum();
@@ -140,22 +146,28 @@ final class TimeSeries {
         return beginNs;
     }
 
-    /** When the last request ended, about. */
+    /** Returns the end of the last bucket, which approximates the time at which the last request completed. */
     synchronized long endNs() {
         return beginNs + stretches.size() * stretchNs;
     }
 
-    /** Length of each. */
+    /** Returns the current width of each time bucket. */
     synchronized long stretchNs() {
         return stretchNs;
     }
 
-    /** From the beginning on, without gaps; for when it is closed. */
+    /**
+     * Returns all buckets in order from the start of the run, without gaps. Their contents are stable only after
+     * {@link #close}.
+     */
     synchronized List<Stretch> stretches() {
         return List.copyOf(stretches);
     }
 
-    /** The longest write to one of these shards that was under way between two moments; null if there was none. */
+    /**
+     * Returns the slowest write to any of the given shards that was in flight between the two times, or null if there
+     * was none.
+     */
     Wait longestWrite(IntPredicate shards, long fromNs, long toNs) {
         return writes(shards)
                 .filter(wait -> wait.toNs() - fromNs >= 0 && toNs - wait.fromNs() >= 0)
@@ -164,10 +176,10 @@ final class TimeSeries {
     }
 
     /**
-     * When somebody else began to answer the writes to these shards.
+     * Finds the time at which a different node or group started to serve the writes to the given shards.
      *
-     * @param who node or group of a write
-     * @return of several times between two moments the last
+     * @param server extracts the node or group that served a write
+     * @return the last such time between {@code fromNs} and {@code toNs}, or empty if there is none
      */
     OptionalLong handOver(IntPredicate shards, Function<Wait, Object> who, long fromNs, long toNs) {
         List<Wait> answered = writes(shards)

@@ -3,7 +3,10 @@ package kvctl.cli.verify.bench;
 import java.util.Arrays;
 import java.util.SplittableRandom;
 
-/** Values of one length, cut at chance places from letters that the seed gives. Safe to use from any thread. */
+/**
+ * Generates fixed-length benchmark values by copying from random offsets in a pool of characters that is derived from
+ * the seed. This class is thread-safe.
+ */
 final class Values {
     private static final int PLACES = 4096;
     private static final String LETTERS = "abcdefghijklmnopqrstuvwxyz012345";

@@ -4,20 +4,23 @@ import java.util.Locale;
 import kvctl.text.UserException;
 
 /**
- * What is sent, and to which keys. What is neither a read, a scan nor a read-modify-write is a put.
+ * The request mix and key distribution of a benchmark. Any request that is not a read, a scan or a read-modify-write is
+ * a put.
  *
- * @param ycsb letter of the core workload of YCSB that it is; null: none of them
- * @param reads how many of 100 requests are gets, by chance; {@code scans} and {@code rmws} likewise
- * @param inserts puts bring new keys, instead of writing those that are there
- * @param choice which of the keys that are there are asked for
+ * @param ycsb the letter of the YCSB core workload, or null for a custom mix
+ * @param readPercent the percentage of requests that are gets
+ * @param scanPercent the percentage of requests that are scans
+ * @param rmwPercent the percentage of requests that are read-modify-writes
+ * @param inserts whether puts insert new keys instead of overwriting existing ones
+ * @param distribution how requests are distributed over the existing keys
  */
 record Workload(String ycsb, int reads, int scans, int rmws, boolean inserts, Choice choice) {
-    /** Kinds of requests; the words are those of the results. */
+    /** The types of benchmark request. Their lower-case names appear in the results. */
     enum Op {
         READ,
         WRITE,
         SCAN,
-        /** A get, and a put when it is answered: one request that takes as long as both. */
+        /** Read-modify-write: a get followed by a put, measured as a single request. */
         RMW;
 
         String word() {
@@ -25,13 +28,13 @@ record Workload(String ycsb, int reads, int scans, int rmws, boolean inserts, Ch
         }
     }
 
-    /** Which keys are popular. */
+    /** The distribution that determines which keys are requested most often. */
     enum Choice {
-        /** None. */
+        /** All keys are equally likely. */
         UNIFORM,
-        /** A few, anywhere among the others. */
+        /** A few keys, scattered across the key space, receive most requests. */
         ZIPF,
-        /** The newest. */
+        /** The most recently inserted keys receive most requests. */
         LATEST;
 
         String word() {
@@ -50,7 +53,7 @@ record Workload(String ycsb, int reads, int scans, int rmws, boolean inserts, Ch
         }
     }
 
-    /** Reads and writes in percent: {@code 95/5}. */
+    /** Parses a workload from its percentages of reads and writes, such as {@code 95/5}. */
     static Workload mix(String mix) {
         int slash = mix.indexOf('/');
         int reads = slash < 0 ? -1 : Plan.number(mix.substring(0, slash));
@@ -63,7 +66,10 @@ record Workload(String ycsb, int reads, int scans, int rmws, boolean inserts, Ch
         return new Workload(null, reads, 0, 0, false, Choice.UNIFORM);
     }
 
-    /** A core workload of YCSB by its letter; {@code workloada}, as its files are called, is A. */
+    /**
+     * Returns the YCSB core workload with the given letter. The names of YCSB's workload files, such as
+     * {@code workloada}, are also accepted.
+     */
     static Workload ycsb(String name) {
         String letter = name.toUpperCase(Locale.ROOT).replaceFirst("^WORKLOAD", "");
         return switch (letter) {
@@ -87,7 +93,11 @@ record Workload(String ycsb, int reads, int scans, int rmws, boolean inserts, Ch
         return new Workload(ycsb, reads, scans, rmws, true, choice);
     }
 
-    /** @param dice 0 to 99 */
+    /**
+     * Maps a random number to an operation type according to the request mix.
+     *
+     * @param roll a uniformly distributed number from 0 to 99
+     */
     Op next(int dice) {
         if (dice < reads) {
             return Op.READ;

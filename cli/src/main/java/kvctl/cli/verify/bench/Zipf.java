@@ -1,14 +1,14 @@
 package kvctl.cli.verify.bench;
 
 /**
- * Chooses among ranks so that the second is asked for about half as often as the first, the third a third as often, and
- * so on; with the power 0.99 and in the way of Gray et al. (SIGMOD 1994), as YCSB does.
+ * A Zipfian distribution over ranks: the second rank is chosen about half as often as the first, the third about a
+ * third as often, and so on. Like YCSB, it uses the exponent 0.99 and the algorithm of Gray et al. (SIGMOD 1994).
  *
- * @param count of ranks, at least 1
- * @param sum of their weights
+ * @param count the number of ranks, at least 1
+ * @param totalWeight the sum of the weights of all ranks
  */
 record Zipf(long count, double sum) {
-    /** So many ranks that their hashes can be spread over any number of keys. */
+    /** A distribution with 10^10 ranks, which is enough for their hashes to cover a key space of any size. */
     static final Zipf HUGE = new Zipf(10_000_000_000L, 26.46902820178302);
 
     private static final double POWER = 0.99;
@@ -17,7 +17,7 @@ record Zipf(long count, double sum) {
         return new Zipf(1, 1).upTo(count);
     }
 
-    /** The same with more ranks. */
+    /** Returns this distribution extended to {@code newCount} ranks. */
     Zipf upTo(long more) {
         double grown = sum;
         for (long rank = count + 1; rank <= more; rank++) {
@@ -27,10 +27,10 @@ record Zipf(long count, double sum) {
     }
 
     /**
-     * The rank that a dice means.
+     * Maps a uniform random number to a Zipf-distributed rank.
      *
-     * @param dice 0 to 1
-     * @return 0 most often
+     * @param uniform a uniformly distributed number from 0 to 1
+     * @return the rank, of which 0 is the most frequent
      */
     long rank(double dice) {
         double weight = dice * sum;

@@ -20,30 +20,37 @@ import kvctl.client.Result;
 import kvctl.cluster.view.Time;
 
 /**
- * Clients that get, put, append, delete and compare-and-set a few keys, each sending its next request when the last one
- * is answered, and write down what they see. They have no threads. Safe to use from any thread.
+ * A closed-loop workload for linearizability checks. Its clients get, put, append, delete and compare-and-set a small
+ * set of keys, and record every operation. They have no threads of their own. This class is thread-safe.
  *
- * <p>After an unknown outcome a client goes on as another process, and a key with {@value #UNKNOWN_WRITES} unknown writes is
- * left alone for a new one: each of them can double the work of the search.
+ * <p>After an operation with an unknown outcome, the client continues under a new process ID. A key that has
+ * accumulated {@value #UNKNOWN_WRITES} writes with unknown outcomes is replaced by a new key, because each such write
+ * can double the checker's search effort.
  *
- * <p>The clients of the first connection only read, if there are others. Whoever writes to a leader that was cut off
- * waits there until it is none any more; only who never writes goes on reading there, and sees what it should not serve
- * (C2).
+ * <p>If there are several connections, the clients of the first one only read. A client that writes to a partitioned
+ * leader blocks until that leader steps down, so only a client that never writes keeps reading from it and can observe
+ * stale values (C2).
  */
 public final class CheckLoad {
     private static final int UNKNOWN_WRITES = 8;
 
-    /** Of a hundred requests of a client that writes, too. */
+    /** The percentage of requests that are reads, for a client that also writes. */
     private static final int READS = 45;
 
     private static final long BACK_OFF_MS = 20;
 
-    /** Versions to choose from when it is guessed; guesses must hit now and then. */
+    /**
+     * The range of the random number that makes a CAS expect the last seen version or the one before it. It is small so
+     * that some CAS operations succeed.
+     */
     private static final int GUESSES = 4;
 
     private final Recorder recorder;
 
-    /** Draws and records the requests in place of this class; null: it does so itself. */
+    /**
+     * The transactional workload that generates and records the requests, or null if this class generates single-key
+     * requests itself.
+     */
     private final TxnWorkload txns;
 
     private final Time time;
@@ -81,12 +88,13 @@ public final class CheckLoad {
     }
 
     /**
-     * What the load is.
+     * The configuration of a check workload.
      *
-     * @param thinkMs that each client rests between two requests, on average; 0: none
-     * @param prefix of all keys; another one for each run, because a history begins with keys that are not there
-     * @param isPlain for somebody's own program: get, put and cas by value only, and as in Maelstrom's lin-kv keys and values are
-     *     numbers. The prefix is the first key then
+     * @param thinkMs the average time that a client waits between two requests, or 0 for no wait
+     * @param prefix the prefix of all keys; it must be unique to the run, because the checker assumes that no key
+     *     exists initially
+     * @param isLinKv whether to use Maelstrom's lin-kv workload for an external program: only get, put and CAS by
+     *     value, with numbers as keys and values. The prefix is then the first key
      */
     public record Options(int clients, int keys, long seed, long thinkMs, String prefix, boolean isPlain) {
         public Options(int clients, int keys, long seed, long thinkMs, String prefix) {
@@ -94,17 +102,17 @@ public final class CheckLoad {
         }
     }
 
-    /** Starts the clients. */
+    /** Starts a single-key workload that runs in real time. */
     public static CheckLoad start(Recorder recorder, List<KvClient> connections, Options options) {
         return start(recorder, connections, options, Time.REAL);
     }
 
-    /** As above, with another time than that of this machine. */
+    /** Starts a single-key workload that uses the given time source, such as a simulated clock. */
     public static CheckLoad start(Recorder recorder, List<KvClient> connections, Options options, Time time) {
         return start(new CheckLoad(recorder, null, options, time), connections, options);
     }
 
-    /** Starts clients that make transactions. */
+    /** Starts a workload whose clients run transactions. */
     public static CheckLoad start(TxnWorkload txns, List<KvClient> connections, Options options) {
         return start(new CheckLoad(null, txns, options, Time.REAL), connections, options);
     }
@@ -119,7 +127,7 @@ public final class CheckLoad {
         return load;
     }
 
-    /** Requests so far that were answered. */
+    /** Returns the number of requests that have succeeded so far. */
     public long answered() {
         return answered.get();
     }
@@ -132,17 +140,21 @@ public final class CheckLoad {
         return unknown.get();
     }
 
-    /** Why a request last had no result; null: all had one. */
+    /** Returns the error message of the most recent failed request, or null if no request failed. */
     public String lastFailure() {
         return lastFailure;
     }
 
-    /** Sends nothing any more. */
+    /** Stops sending new requests. */
     public void stop() {
         stopped = true;
     }
 
-    /** Waits until all is answered. @return false if that is not so after {@code ms} */
+    /**
+     * Waits until all clients have stopped and their requests have completed.
+     *
+     * @return false if that has not happened within {@code timeoutMs}
+     */
     public boolean await(long ms) throws InterruptedException {
         boolean isDone = done.await(ms, TimeUnit.MILLISECONDS);
         if (bug.get() != null) {
@@ -184,7 +196,7 @@ public final class CheckLoad {
                 boolean write = dice >= READS;
                 (isPlain ? sendPlain(number, key, dice) : send(number, key, dice))
                         .whenComplete((result, error) -> answered(number, write, result, error));
-            } catch (RuntimeException | Error e) { // Futures would swallow it.
+            } catch (RuntimeException | Error e) { // The future would swallow the exception.
                 broken(e);
             }
         }
@@ -195,7 +207,10 @@ public final class CheckLoad {
                     : prefix + number + (life == 0 ? "" : "-" + life);
         }
 
-        /** A cas expects what was last read or written; a program that refuses the first one gets no more. */
+        /**
+         * Sends a random lin-kv request. A CAS expects the value that was last read or written. Once the program
+         * rejects a CAS as a bad request, the workload sends puts instead.
+         */
         private CompletableFuture<Result> sendPlain(int number, byte[] key, int dice) {
             if (dice < READS) {
                 return recorder.get(client, process, key).thenApply(result -> seen(number, result.value(), result));
@@ -221,7 +236,10 @@ public final class CheckLoad {
             return result;
         }
 
-        /** Values are unique, so that a read names its write. */
+        /**
+         * Sends a random single-key request. Written values are unique, so that each read identifies the write that it
+         * observed.
+         */
         private CompletableFuture<Result> send(int number, byte[] key, int dice) {
             String value = process + "." + sent++ + ";";
             if (dice < READS) {
@@ -237,7 +255,11 @@ public final class CheckLoad {
             return recorder.delete(client, process, key);
         }
 
-        /** @param result null for a transaction, whose keys are not kept here */
+        /**
+         * Updates the counters for a completed request and schedules the client's next request.
+         *
+         * @param result the request's result, or null for a transaction, whose keys this class does not track
+         */
         private void answered(int number, boolean write, Result result, Throwable error) {
             try {
                 if (error == null) {
@@ -262,12 +284,15 @@ public final class CheckLoad {
                     failed.incrementAndGet();
                 }
                 later(BACK_OFF_MS);
-            } catch (RuntimeException | Error e) { // As above.
+            } catch (RuntimeException | Error e) { // The future would swallow the exception.
                 broken(e);
             }
         }
 
-        /** Of a write to this key nobody knows whether it happens. */
+        /**
+         * Handles a write that may or may not take effect: switches to a new process ID, and replaces the key if it has
+         * too many such writes.
+         */
         private void unsettled(int number) {
             process = processes.getAndIncrement();
             if (unknownWrites.incrementAndGet(number) >= UNKNOWN_WRITES) {

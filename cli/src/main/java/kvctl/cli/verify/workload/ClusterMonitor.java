@@ -3,7 +3,10 @@ package kvctl.cli.verify.workload;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Time;
 
-/** Looks at a cluster again and again beside a load, on a thread of its own, until it is asked what happened. */
+/**
+ * Polls a cluster on a background thread while a workload runs, and builds a {@link Timeline} of its leaders, shard
+ * owners and faults.
+ */
 public final class ClusterMonitor implements AutoCloseable {
     private static final long LOOK_MS = 100;
 
@@ -20,14 +23,14 @@ public final class ClusterMonitor implements AutoCloseable {
 
     private void look() {
         Poll.until(Time.FOREVER_MS, LOOK_MS, () -> {
-            if (!ended) { // Who has ended it may have closed the cluster, too.
+            if (!ended) { // The caller that stopped the monitor may already have closed the cluster.
                 watch.saw(subject.look());
             }
             return ended;
         });
     }
 
-    /** What happened since {@code startNs}; looks no more. */
+    /** Stops polling and returns the timeline of events since {@code startNs}. */
     public Timeline end(long startNs) throws InterruptedException {
         ended = true;
         thread.join();

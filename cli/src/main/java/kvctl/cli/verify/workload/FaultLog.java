@@ -6,13 +6,16 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** What the nemeses of one shell have broken, and when: a check that runs beside them wants to know. Thread-safe. */
+/**
+ * Records the faults that the nemeses of one shell have injected, and when, so that a concurrent check can include them
+ * in its timeline. This class is thread-safe.
+ */
 public final class FaultLog {
     private final List<Timeline.Trouble> over = new ArrayList<>();
     private final Map<Long, Timeline.Trouble> inForce = new LinkedHashMap<>();
     private long begun;
 
-    /** Returns what {@link #end} wants. */
+    /** Records the start of a fault, and returns the ID to pass to {@link #end} or {@link #forget}. */
     public synchronized long begin(String command, long nowNs) {
         inForce.put(++begun, new Timeline.Trouble(command, nowNs, nowNs));
         return begun;
@@ -23,12 +26,12 @@ public final class FaultLog {
         over.add(new Timeline.Trouble(trouble.text(), trouble.fromNs(), nowNs));
     }
 
-    /** It was not made after all. */
+    /** Removes the record of a fault whose injection failed. */
     public synchronized void forget(long number) {
         inForce.remove(number);
     }
 
-    /** What was in force between two times, in order; of what was in force before or after, the part between them. */
+    /** Returns the faults that were active between the two times, ordered by start time and clipped to that range. */
     public synchronized List<Timeline.Trouble> between(long fromNs, long toNs) {
         List<Timeline.Trouble> all = new ArrayList<>(over);
         inForce.values().forEach(each -> all.add(new Timeline.Trouble(each.text(), each.fromNs(), toNs)));

@@ -13,19 +13,24 @@ import kvctl.cli.core.syntax.Words;
 import kvctl.client.Reads;
 import kvctl.protocol.Freshness;
 
-/** Judges what clients saw. */
+/** Checks a recorded client history for linearizability or, with stale reads, for bounded staleness. */
 public final class HistoryChecker {
     private static final int RETRY = 10;
 
     private HistoryChecker() {}
 
-    /** The verdict; a search that was given up is done once more with a larger budget. */
+    /**
+     * Checks a history for linearizability. If the search exhausts its budget, it is retried once with a larger one.
+     */
     public static Verdict verdict(History history, MinimumLoad least) {
         return verdict(history, least, null);
     }
 
     /**
-     * @param reads stale ones are judged for what they promise, all others are to be linearizable; null is one of those
+     * Checks a history against the guarantee of the given read consistency level.
+     *
+     * @param reads the consistency level; stale reads are checked against their staleness guarantee, and any other
+     *     level, or null, requires linearizability
      */
     public static Verdict verdict(History history, MinimumLoad least, Reads reads) {
         boolean stale = reads != null && reads.level() == Freshness.Level.STALE;
@@ -38,8 +43,9 @@ public final class HistoryChecker {
     }
 
     /**
-     * The verdict on a history of another system, which may have begun with a value that it doesn't tell. If the
-     * verdict depends on that, it is open, and the reason says how to settle it.
+     * Adjusts the verdict for an imported history, whose keys may have had initial values that it does not record. If
+     * the verdict depends on such a value, the result is undecided and its reason tells the user how to specify the
+     * value.
      */
     public static Verdict unlessItBegan(History history, Verdict verdict) {
         return FirstValue.explaining(history, verdict, Budget.USUAL)

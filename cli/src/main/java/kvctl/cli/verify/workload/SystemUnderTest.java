@@ -29,11 +29,15 @@ import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 
 /**
- * The cluster that is put under a load, and what can be done to it and seen of it meanwhile. Its methods may be called
- * by any thread, {@link #run} and {@link #look} by one at a time.
+ * A handle to the cluster that a workload runs against, with methods to connect clients, run commands and poll the
+ * cluster's state. Any thread may call its methods, but {@link #run} and {@link #look} must each be called by one
+ * thread at a time.
  */
 public final class SystemUnderTest implements AutoCloseable {
-    /** Longer than the map and a silent node are waited for, or nothing would be seen while no node answers. */
+    /**
+     * Timeout for one poll of the cluster. It exceeds the combined timeouts for the shard map and an unresponsive node;
+     * otherwise a poll would report nothing while no node responds.
+     */
     private static final long LOOK_MS = 2 * ClusterView.NODE_MS + 1_000;
 
     private final Shell shell;
@@ -46,34 +50,42 @@ public final class SystemUnderTest implements AutoCloseable {
     private final KvClient looking;
     private RunningCluster running;
 
-    /** The newest map that a look found. */
+    /** The most recent shard map that polling has returned. */
     private ShardMap seen;
 
-    /** Faults of links, disks and clocks in force, by id. */
+    /** The active network, disk and clock faults, by fault ID. */
     private final Map<String, Fault> made = new HashMap<>();
 
-    /** Nodes that did not answer at the last look, and what does that. */
+    /**
+     * The nodes that did not respond to the last poll, each with the fault that is known or presumed to be the cause.
+     */
     private Map<String, Fault> silent = Map.of();
 
     private record Fault(String command, long sinceNs) {}
 
     /**
-     * What was seen at one moment.
+     * The state of the cluster as observed by one poll.
      *
-     * @param leaders by name of the group
-     * @param owners group of each shard by name; null: none
-     * @param faults commands that would make what is broken, whoever did it, and when they were given, on the clock of
-     *     {@link System#nanoTime}
+     * @param leaders the leader of each group, by group name
+     * @param owners the name of the group that owns each shard, or null for a shard without an owner
+     * @param faults the active faults from any source, each as the command that would cause it and its start time on
+     *     the {@link System#nanoTime} clock
      */
     record Look(Map<String, Leader> leaders, String[] owners, Map<String, Long> faults) {}
 
-    /** @param node leader by its own word; null: none leads */
+    /**
+     * The leader of a Raft group and its term.
+     *
+     * @param node the name of the node that reports itself as the leader, or null if there is none
+     */
     public record Leader(String node, long term) {}
 
     /**
-     * @param commands of this shell
-     * @param troubles what nemeses have broken since the shell began
-     * @param processes the node processes of a shell's cluster
+     * Connects to the shell's current cluster.
+     *
+     * @param commands the shell's command runner
+     * @param faultLog the faults that nemeses have injected since the shell started
+     * @param processes returns the node processes of a shell's cluster
      */
     public SystemUnderTest(
             Shell shell, Runner commands, FaultLog troubles, Function<Shell, RunningCluster.Processes> processes) {
@@ -87,41 +99,47 @@ public final class SystemUnderTest implements AutoCloseable {
         OutputStream nobody = OutputStream.nullOutputStream();
         this.quiet = new Shell(Console.caught(nobody, nobody, shell.console().env()), settings.withFormat(Format.TSV));
         this.commands = commands.on(quiet);
-        quiet.enterRepl(); // Signals are for the command that runs these.
+        quiet.enterRepl(); // Leave signal handling to the outer command.
     }
 
     public ShardMap map() {
         return map;
     }
 
-    /** It runs a program that says nothing of roles, so no command can name its leader. */
+    /**
+     * Returns true if the cluster runs an external program that does not report Raft roles, so that commands cannot
+     * refer to its leader.
+     */
     public boolean isUntold() {
         return map.isOfPrograms()
                 && shell.connection().view(map).quorum(map.groups().get(0)).isUntold();
     }
 
-    /** It runs programs with a port of their own, whose links carry streams of bytes. */
+    /**
+     * Returns true if the cluster runs external programs that listen on their own ports, so that their links carry raw
+     * byte streams.
+     */
     public boolean hasStreams() {
         return ProgramHostDir.hasPorts(shell.connection().target().dir());
     }
 
-    /** One more connection, to be closed by the caller. */
+    /** Opens a new client connection, which the caller must close. */
     public KvClient connect() {
         return connect(0, settings.requestMs());
     }
 
     /**
-     * As above.
+     * Opens a new client connection with the given location and timeout. The caller must close it.
      *
-     * @param nodeId node beside which the client counts as being, so that faults of its links are the client's, too; 0:
-     *     none
-     * @param timeoutMs most time for a request
+     * @param nodeId the node that the client is treated as co-located with, so that the node's network faults also
+     *     affect the client, or 0 for none
+     * @param timeoutMs the request timeout
      */
     public KvClient connect(int nodeId, long timeoutMs) {
         return shell.connect(shell.connection().target(), timeoutMs, nodeId);
     }
 
-    /** The cluster without a shell. */
+    /** Returns a {@link RunningCluster} for controlling the cluster directly rather than through shell commands. */
     public RunningCluster running() {
         if (running == null) {
             running = new RunningCluster(
@@ -130,19 +148,23 @@ public final class SystemUnderTest implements AutoCloseable {
         return running;
     }
 
-    /** Runs a command as a user would, and shows nothing. Returns its exit code. */
+    /** Runs a kvctl command as a user would, discards its output and returns its exit code. */
     public int run(String commandLine) {
         return commands.run(Tokenizer.split(commandLine).words());
     }
 
-    /** Its nodes are processes that kvctl started on this machine: they can be killed and started again. */
+    /**
+     * Returns true if the nodes are processes that kvctl started on this machine, so that they can be killed and
+     * restarted.
+     */
     public boolean isHere() {
         return shell.connection().target().dir() != null;
     }
 
-    /** Which nodes lead and which groups own; null if no node answers. */
+    /** Polls the cluster for its leaders, shard owners and active faults. Returns null if no node responds. */
     Look look() {
-        Map<String, Fault> before = new HashMap<>(); // A pause may end while this waits for who is paused.
+        // Read the recorded faults first, because a pause may end while the poll is waiting for the paused node.
+        Map<String, Fault> before = new HashMap<>();
         for (ShardMap.Node node : seen.nodes()) {
             Fault recorded = recorded(node.name());
             if (recorded != null) {
@@ -168,7 +190,7 @@ public final class SystemUnderTest implements AutoCloseable {
         return new Look(leaders(view), names, faults(view, before));
     }
 
-    /** Who leads each group, by the group's name. */
+    /** Returns the leader of each group, by group name. */
     public static Map<String, Leader> leaders(ClusterView view) {
         Map<String, Leader> leaders = new LinkedHashMap<>();
         for (ShardMap.Group group : view.groups()) {
@@ -184,9 +206,10 @@ public final class SystemUnderTest implements AutoCloseable {
     }
 
     /**
-     * Commands that would break what is broken. A node that says nothing once may just be busy, and one that wakes up
-     * may first refuse: so where no command was recorded it counts from the second time on, as what it was at the
-     * first.
+     * Returns the active faults, each as the command that would cause it and its start time. An unresponsive node
+     * without a recorded command counts as faulty only from the second consecutive poll, because it may just have been
+     * busy. It keeps the cause inferred at the first poll, because a node that is resuming may briefly refuse
+     * connections.
      */
     private Map<String, Long> faults(ClusterView view, Map<String, Fault> before) {
         Map<String, Long> commands = new TreeMap<>();
@@ -217,7 +240,7 @@ public final class SystemUnderTest implements AutoCloseable {
         return commands;
     }
 
-    /** What a command did to a node of this machine; null: nothing that would keep it from answering. */
+    /** Returns the kill, stop or pause that was recorded for a local node, or null if there is none. */
     private Fault recorded(String node) {
         ClusterDir dir = shell.connection().target().dir();
         try {
@@ -231,7 +254,7 @@ public final class SystemUnderTest implements AutoCloseable {
                         default -> null;
                     };
             return verb == null ? null : new Fault(verb + node, ago(System.currentTimeMillis() - run.sinceMs()));
-        } catch (UncheckedIOException e) { // A look can do without it.
+        } catch (UncheckedIOException e) { // The poll can proceed without the recorded state.
             return null;
         }
     }
@@ -250,13 +273,13 @@ public final class SystemUnderTest implements AutoCloseable {
                                 made.putIfAbsent(fault.id(), new Fault(fault.description(), ago(fault.ageMs()))));
             }
         } catch (ExecutionException | TimeoutException e) {
-            // Its next look asks again.
+            // The next poll retries the request.
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
-    /** What nemeses of this shell have broken. */
+    /** Returns the log of the faults that this shell's nemeses have injected. */
     public FaultLog troubles() {
         return troubles;
     }

@@ -7,39 +7,49 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What happened beside the operations of a history, on the same clock.
+ * The faults, leaders and shard owners of a cluster during a workload, timed by the same clock as the workload's
+ * history.
  *
- * @param startNs when the load began
- * @param endNs when it ended
- * @param faults what was broken when; those that were not healed end with the load
- * @param leaders which node led which group when
- * @param owners which group owned which shard when
+ * @param startNs when the workload started
+ * @param endNs when the workload ended
+ * @param faults the intervals during which faults were active; a fault that was not healed ends at {@code endNs}
+ * @param leaders the intervals during which each node led a group
+ * @param owners the intervals during which each group owned a shard
  */
 public record Timeline(long startNs, long endNs, List<Trouble> faults, List<Lead> leaders, List<Owner> owners) {
     /**
-     * A fault.
+     * A fault and the interval during which it was active.
      *
-     * @param text the command that made it, with roles bound to nodes where that is known
+     * @param text the command that injected the fault, with roles such as {@code leader(g1)} resolved to nodes where
+     *     they are known
      */
     public record Trouble(String text, long fromNs, long toNs) {}
 
-    /** @param node name of the leader; null while none did */
+    /**
+     * An interval during which a group had the same leader and term.
+     *
+     * @param node the leader's name, or null if the group had no leader
+     */
     public record Lead(String group, String node, long term, long fromNs, long toNs) {}
 
-    /** @param group name of the owner; null if it had none */
+    /**
+     * An interval during which a shard had the same owner.
+     *
+     * @param group the name of the owning group, or null if the shard had no owner
+     */
     public record Owner(int shard, String group, long fromNs, long toNs) {}
 
     /**
-     * A node or group took the place of another one.
+     * A change of a group's leader or of a shard's owner.
      *
-     * @param group that has another leader, or that the shard came to
-     * @param shard -1: a change of leaders
-     * @param fromNs when the one before was seen for the last time
-     * @param atNs when the new one was seen for the first time
+     * @param group the group that elected a new leader or received the shard
+     * @param shard the migrated shard, or -1 for a leader change
+     * @param fromNs when the previous leader or owner was last observed
+     * @param atNs when the new leader or owner was first observed
      */
     public record Change(String text, String group, int shard, long fromNs, long atNs) {}
 
-    /** Elections, in order. */
+    /** Returns the leader elections in chronological order. */
     public List<Change> elections() {
         Map<String, Lead> last = new HashMap<>();
         List<Change> changes = new ArrayList<>();
@@ -58,7 +68,7 @@ public record Timeline(long startNs, long endNs, List<Trouble> faults, List<Lead
         return changes;
     }
 
-    /** Shards that came to another group, in order. */
+    /** Returns the shard migrations in chronological order. */
     public List<Change> moves() {
         Map<Integer, Owner> last = new HashMap<>();
         List<Change> changes = new ArrayList<>();

@@ -10,11 +10,11 @@ import java.util.TreeMap;
 import java.util.function.LongSupplier;
 
 /**
- * Turns looks at the cluster, one after the other, into who led, who owned and what was broken from when to when. One
- * thread at a time.
+ * Builds a {@link Timeline} of leaders, shard owners and faults from successive snapshots of a cluster. This class is
+ * not thread-safe.
  */
 final class TimelineBuilder {
-    /** So long after a fault was made it may be seen for the first time: nodes that don't answer hold up a look. */
+    /** The maximum delay between injecting a fault and first observing it. Unresponsive nodes delay a poll. */
     private static final long SEEN_LATE_NS = 5_000_000_000L;
 
     private final LongSupplier clockNs;
@@ -29,7 +29,7 @@ final class TimelineBuilder {
         this.clockNs = clockNs;
     }
 
-    /** Takes one look down; null if no node answered, which says nothing. */
+    /** Adds the next cluster snapshot. A null snapshot, which means that no node responded, is ignored. */
     void saw(SystemUnderTest.Look look) {
         if (look == null) {
             return;
@@ -68,7 +68,10 @@ final class TimelineBuilder {
         faults.forEach(broken::putIfAbsent);
     }
 
-    /** Faults of which it is known when they were made, and all others that were seen. */
+    /**
+     * Merges the faults that this shell injected, whose times are exact, with any others that were only observed by
+     * polling.
+     */
     private List<Timeline.Trouble> faults(long startNs, long endNs, List<Timeline.Trouble> made) {
         broken.forEach((text, fromNs) -> seen.add(new Timeline.Trouble(text, fromNs, endNs)));
         broken.clear();
@@ -91,10 +94,11 @@ final class TimelineBuilder {
     }
 
     /**
-     * What was seen.
+     * Returns the timeline of everything observed so far.
      *
-     * @param endNs of the load and of all looks; what was in force then may have gone on
-     * @param made faults that this shell made
+     * @param endNs when the workload and the polling ended; intervals that are still open end at this time, although
+     *     they may have lasted longer
+     * @param injected the faults that this shell injected
      */
     Timeline end(long startNs, long endNs, List<Timeline.Trouble> made) {
         List<Timeline.Lead> allLeads = new ArrayList<>(leads);

@@ -1,9 +1,9 @@
 /**
- * A cluster under a load: what {@code bench}, {@code check}, {@code nemesis}, {@code verify} and {@code demo} have in
- * common.
+ * Support for running a workload against a cluster, shared by the commands {@code bench}, {@code check},
+ * {@code nemesis}, {@code verify} and {@code demo}.
  *
- * <p>{@code SystemUnderTest} is the cluster, and runs commands on it; {@code CheckLoad} has clients write down what they see,
- * and {@code HistoryChecker} says whether it is right. {@code ClusterMonitor} notes down who led, who owned what and what was broken
- * meanwhile.
+ * <p>{@link SystemUnderTest} represents the cluster and runs commands against it. {@link CheckLoad} runs clients that
+ * record their operations, and {@link HistoryChecker} checks the resulting history. {@link ClusterMonitor} records the
+ * leaders, shard owners and faults during the run.
  */
 package kvctl.cli.verify.workload;

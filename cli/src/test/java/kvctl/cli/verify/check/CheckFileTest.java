@@ -12,7 +12,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code check FILE}: what becomes of histories that others wrote. No cluster is needed. */
+/** Tests {@code check FILE} on histories recorded by other tools. These tests need no cluster. */
 final class CheckFileTest {
     private static final String FROM_ZERO = """
             0\tinvoke\tread\tnil
@@ -76,7 +76,10 @@ final class CheckFileTest {
                         + ":delete\n");
     }
 
-    /** Curly quotes hid a violation, and an invisible character made one. */
+    /**
+     * If they were accepted as data, curly quotes would hide a violation and an invisible character would cause a false
+     * one.
+     */
     @Test
     void noVerdictRestsOnACharacterThatAProgramPutThere() {
         String written = "{:process 0 :type :invoke :f :write :value [\"k\" \"1\"]}\n"

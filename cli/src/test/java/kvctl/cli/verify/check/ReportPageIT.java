@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The page in a browser. */
+/** Tests that the HTML check report renders correctly in a real browser. */
 @Tag("slow")
 final class ReportPageIT {
     @TempDir
