@@ -8,6 +8,7 @@ import kvctl.cli.TestConsole;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests the {@code faults} command against a fake node. */
 final class FaultsCommandTest {
     @Test
     void aNodeThatIsBusyHasAsLongAsForAnyRequest(@TempDir Path home) throws Exception {

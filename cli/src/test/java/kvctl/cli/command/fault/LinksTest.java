@@ -17,6 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
+/** Tests the parsing and formatting of link expressions, and the links that each partition shape cuts. */
 class LinksTest {
     @ParameterizedTest
     @CsvSource(

@@ -9,7 +9,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Changes of groups that meet groups which can't take part, or follow each other at once, on virtual time. */
+/**
+ * Tests, on a simulated cluster with virtual time, group changes that involve an unavailable group or that follow each
+ * other immediately.
+ */
 final class GroupChangesTest {
     @TempDir
     Path home;
@@ -23,7 +26,8 @@ final class GroupChangesTest {
 
             assertThat(kvctl.run("leave g2 --no-wait --timeout 8s").fails(9).err())
                     .contains("g2 has lost its majority", "kvctl start all");
-            kvctl.run("replica add g1 n4").succeeds(); // Nothing is under way that would forbid it.
+            // The rejected leave started no migration that would block this change.
+            kvctl.run("replica add g1 n4").succeeds();
             kvctl.run("start all");
             kvctl.run("leave g2 --wait").succeeds();
 
@@ -38,7 +42,8 @@ final class GroupChangesTest {
     @ValueSource(longs = {1, 2, 3})
     void noChangeUndoesTheOneBefore(long seed) {
         try (SimulatedShell kvctl = new SimulatedShell(seed, 5, home)) {
-            kvctl.run("delay all 200ms").succeeds(); // So long nodes don't know what the controller has decided.
+            // The delay keeps the nodes' shard maps behind the controller's latest configuration.
+            kvctl.run("delay all 200ms").succeeds();
 
             for (String change :
                     List.of("add g1 n4", "add g1 n5", "remove g1 n4", "remove g1 n1", "add g1 n4", "add g1 n1")) {

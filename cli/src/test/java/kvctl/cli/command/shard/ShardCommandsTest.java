@@ -26,7 +26,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The contract of the commands about shards: streams, formats, exit codes, and what they ask of the controller. */
+/**
+ * Tests the shard commands against a fake node: their output streams, formats and exit codes, and the requests they
+ * send to the controller.
+ */
 final class ShardCommandsTest extends AtFakeNode {
     private final FakeShards cluster = node.withShards();
 
@@ -185,7 +188,10 @@ final class ShardCommandsTest extends AtFakeNode {
         assertRun(0, "configuration 4: 1 shard moves\n", "move", "1", "g2", "--no-wait");
     }
 
-    /** The node that was asked had not heard of the last change, which would be undone. */
+    /**
+     * The contacted node has a stale shard map, so a replica change computed from that map would undo the latest
+     * change.
+     */
     @Test
     void replicasAreChangedAsTheNewestConfigurationHasThem() {
         cluster.controller = request -> {
@@ -232,7 +238,7 @@ final class ShardCommandsTest extends AtFakeNode {
                         + "continues them\n1 shard moved in [0-9.]+ m?s\n");
     }
 
-    /** The other node may not have been ready. */
+    /** A leadership transfer can fail because the target node was not ready yet, so the command retries it. */
     @Test
     void aHandoverThatCameToNothingIsAskedForOnceMore() {
         cluster.groupWithoutLeader = 2;

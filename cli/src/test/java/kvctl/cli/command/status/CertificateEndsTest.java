@@ -7,6 +7,7 @@ import java.util.Map;
 import kvctl.protocol.Tls;
 import org.junit.jupiter.api.Test;
 
+/** Tests the summary of certificate expiry dates that {@code status} prints. */
 final class CertificateEndsTest {
     private static Tls.Ends ends(int certificateDays, int authorityDays) {
         return new Tls.Ends(

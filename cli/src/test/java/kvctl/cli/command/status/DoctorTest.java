@@ -21,7 +21,9 @@ import kvctl.protocol.Vitals;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What doctor finds in a cluster of three, of which each test spoils n1. */
+/**
+ * Tests the findings of {@code doctor} for a healthy three-node cluster in which each test introduces a problem on n1.
+ */
 final class DoctorTest {
     private static final long NOW_MS = 1_800_000_000_000L;
     private static final long DAY_MS = 86_400_000;
@@ -69,7 +71,7 @@ final class DoctorTest {
         return DoctorChecks.of(here, new ClusterView(map, nodes), Map.of(1, build, 2, BUILD, 3, BUILD), answers);
     }
 
-    /** The findings that are not ok; each of them has advice. */
+    /** Returns the warnings and problems as text, and asserts that each of them comes with advice. */
     private List<String> told() {
         List<Finding> found = findings().stream()
                 .filter(each -> each.level() != Finding.Level.OK)

@@ -12,6 +12,7 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.Test;
 
+/** Tests how injected partitions affect the reported fault tolerance of a group. */
 final class FaultToleranceTest {
     private static final ShardMap.Group GROUP = new ShardMap.Group(1, "g1", List.of(1, 2, 3), 0);
 

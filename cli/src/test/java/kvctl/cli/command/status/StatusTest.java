@@ -21,7 +21,7 @@ import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.Test;
 
-/** What status says of nodes that are not with their groups. */
+/** Tests the output of {@code status}, mainly for nodes that are partitioned, down, full or wiped. */
 final class StatusTest {
     private static final List<ShardMap.Node> NODES = List.of(
             new ShardMap.Node(1, "n1", "127.0.0.1", 7101),
@@ -30,7 +30,7 @@ final class StatusTest {
 
     private final TestConsole kv = new TestConsole();
 
-    /** One group of three nodes, which say these roles, terms and leaders. */
+    /** Creates a view of one three-node group in which each node reports the given role, term and leader. */
     private static ClusterView view(Object[]... said) {
         return view(FakeNode.STORE, said);
     }
@@ -130,7 +130,10 @@ final class StatusTest {
                 .containsExactly("b can lose 1 more node.", "a can't lose another node: writes would wait.");
     }
 
-    /** All nodes that a group was to go to are lost: it is served by the others, and a command brings it back. */
+    /**
+     * All nodes that the group was moving to are down. Its old replicas keep serving, and {@code status} suggests the
+     * command that moves the group back.
+     */
     @Test
     void aGroupThatWaitsForNodesThatAreGoneNamesTheWayOut() {
         ClusterView there = view(says("leader", 3, 1));
@@ -154,7 +157,10 @@ final class StatusTest {
                         + "them, or leave out such nodes: kvctl rebalance --without n2,n3\n");
     }
 
-    /** Of n1, n2 and n3 the last is to make room for n4; n2 is down and stays. */
+    /**
+     * In the group of n1, n2 and n3, n4 is replacing n3. Node n2 is down but remains a member, so it does not block the
+     * move.
+     */
     @Test
     void aGroupWaitsOnlyForNodesThatAreNewToIt() {
         List<ShardMap.Node> places = new ArrayList<>(NODES);
