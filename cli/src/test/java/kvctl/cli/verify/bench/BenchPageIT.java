@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The page of a bench in a browser. */
+/** Tests that the HTML benchmark report renders correctly in a real browser. */
 @Tag("slow")
 final class BenchPageIT {
     private static final long MS = 1_000_000;

@@ -16,7 +16,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What {@code kvctl bench} sends and counts, on virtual time. Signals and a fixed pace are in {@code BenchIT}. */
+/**
+ * Tests the requests that {@code kvctl bench} sends and the results that it reports, on a simulated cluster with
+ * virtual time. {@code BenchIT} covers signals and fixed-rate runs.
+ */
 final class BenchTest {
     private SimulatedShell kvctl;
 
@@ -86,7 +89,8 @@ final class BenchTest {
 
     @Test
     void aTimeWithoutAMajorityIsAGapAndErrors() throws IOException {
-        kvctl.run("delay all 5ms").succeeds(); // Else a second of virtual time has many thousand requests.
+        // Without the delay, one second of virtual time would contain many thousands of requests.
+        kvctl.run("delay all 5ms").succeeds();
         kvctl.cluster().later(300, () -> kvctl.cluster().kill(List.of("n1", "n2")));
 
         SimulatedShell.Ran ran = kvctl.run("bench --duration 5s --warmup 0 --clients 4 --timeout 1s -o json");

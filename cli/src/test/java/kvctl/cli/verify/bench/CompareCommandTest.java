@@ -16,9 +16,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code kvctl bench compare}: the figures, the ratio, and what makes them no fair comparison. */
+/** Tests {@code kvctl bench compare}: the metrics, their ratios, and the list of settings that differ between runs. */
 final class CompareCommandTest {
-    /** As 0.1.0 wrote it, without the fields that came later. */
+    /** A result as written by release 0.1.0, without the fields that were added later. */
     private static final String OLD = "{\"schema\":\"kvctl/bench/1\",\"ops\":400,\"ops_per_s\":200,\"errors\":0,"
             + "\"p99_us\":1000,\"clients\":16,\"keys\":1000,\"prefix\":\"a\\\"\\u0041\",\"shards\":null,\"fill\":false,"
             + "\"read\":null}";

@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 import kvctl.protocol.Shards;
 import org.junit.jupiter.api.Test;
 
-/** Keys and values of a load. */
+/** Tests the generation of benchmark keys and values. */
 final class KeySpaceTest {
     private static final int SHARDS = 16;
 
@@ -90,7 +90,7 @@ final class KeySpaceTest {
         assertThat(keys.get(keys.insert())).asString(UTF_8).isEqualTo("bench:0");
     }
 
-    /** Of 1000 keys the first is asked for with the chance 1 / (sum of 1 / n^0.99), which is 0.128. */
+    /** With 1000 keys, the most popular one is chosen with probability 1 / (sum of 1 / n^0.99), which is 0.128. */
     @Test
     void latestAsksForTheNewestMost() {
         KeySpace keys = KeySpace.of(data("bench:", 16, 999), SHARDS);
@@ -102,7 +102,7 @@ final class KeySpaceTest {
         assertThat(counts[990]).isGreaterThan(counts[900]);
     }
 
-    /** The first of its 10^10 ranks has the chance 1 / 26.47. */
+    /** The most popular of the distribution's 10^10 ranks has probability 1 / 26.47. */
     @Test
     void zipfAsksForAFewAnywhere() {
         int[] counts = chosen(KeySpace.of(data("bench:", 16, 1000), SHARDS), Workload.Choice.ZIPF);
@@ -131,7 +131,8 @@ final class KeySpaceTest {
 
     private static String[] values(long seed) {
         Values values = new Values(seed, 100);
-        SplittableRandom random = new SplittableRandom(9); // The same places in different letters.
+        // Use the same offsets for every seed, so that only the character pool differs.
+        SplittableRandom random = new SplittableRandom(9);
         return Stream.generate(() -> new String(values.next(random), UTF_8))
                 .limit(10)
                 .toArray(String[]::new);

@@ -18,7 +18,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What {@code kvctl bench} understands, and how it says what it does not. */
+/** Tests how {@code kvctl bench} parses its options and reports invalid ones. */
 final class PlanTest {
     @TempDir
     Path home;

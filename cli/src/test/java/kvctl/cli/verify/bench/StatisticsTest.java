@@ -9,11 +9,11 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import org.junit.jupiter.api.Test;
 
-/** What is counted how, on a clock that the test turns. */
+/** Tests how benchmark latencies, gaps and failures are counted, using explicit timestamps. */
 final class StatisticsTest {
     private static final long MS = 1_000_000;
 
-    /** A clock may begin anywhere. */
+    /** The start time is negative because a monotonic clock has an arbitrary origin. */
     private static final long BEGIN = -50 * MS;
 
     private final Statistics statistics = new Statistics(BEGIN);
@@ -128,7 +128,7 @@ final class StatisticsTest {
         return statistics.figures(BEGIN + atMs * MS).longestGapMs();
     }
 
-    /** Without effect. */
+    /** Returns the failure of a request that definitely had no effect. */
     private static KvException refused() {
         try (KvClient client = KvClient.connect("127.0.0.1:1")) {
             return client.getAsync(new byte[0])
@@ -137,7 +137,7 @@ final class StatisticsTest {
         }
     }
 
-    /** With an unknown outcome. */
+    /** Returns the failure of a request whose outcome is unknown. */
     private static KvException bug() {
         return KvClient.failure(new IllegalStateException("odd"));
     }

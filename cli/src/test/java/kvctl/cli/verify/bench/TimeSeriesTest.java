@@ -6,11 +6,11 @@ import java.util.List;
 import kvctl.cli.verify.workload.Timeline;
 import org.junit.jupiter.api.Test;
 
-/** A load over time, and what held it up. */
+/** Tests the benchmark's time series and the incidents that are derived from it. */
 final class TimeSeriesTest {
     private static final long MS = 1_000_000;
 
-    /** A clock may begin anywhere. */
+    /** The start time is negative because a monotonic clock has an arbitrary origin. */
     private static final long BEGIN = -50 * MS;
 
     private final TimeSeries course = new TimeSeries(BEGIN);
@@ -49,11 +49,14 @@ final class TimeSeriesTest {
         assertThat(course.stretches()).hasSizeBetween(40, 80);
     }
 
-    /** Looks come late: the first answer of the new leader tells when it led, and how long the others waited. */
+    /**
+     * Polling detects an election late, so the new leader's first response determines the time of the election and how
+     * long writes were delayed.
+     */
     @Test
     void anElectionIsWhereTheNewLeaderAnswersFirst() {
         write(1, 100, 105, "n1", 1);
-        write(2, 100, 900, "n3", 2); // Of another group.
+        write(2, 100, 900, "n3", 2); // This write goes to a different group.
         write(1, 200, 1_000, "n2", 1);
         write(1, 1_300, 1_305, "n2", 1);
         Timeline timeline = new Timeline(
@@ -77,7 +80,7 @@ final class TimeSeriesTest {
     @Test
     void aMoveIsWhereTheNewGroupAnswersFirst() {
         write(5, 100, 102, "n1", 1);
-        write(5, 200, 260, "n1", 2); // The node leads both groups.
+        write(5, 200, 260, "n1", 2); // The same node leads both groups.
         write(6, 200, 900, "n1", 1);
         write(5, 300, 301, "n1", 2);
         Timeline timeline = new Timeline(

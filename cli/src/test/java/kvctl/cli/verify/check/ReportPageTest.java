@@ -19,7 +19,7 @@ import kvctl.cli.verify.workload.Timeline;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What stands in the page; how it looks and what it does in a browser is {@link ReportPageIT}'s. */
+/** Tests the content of the HTML check report. {@link ReportPageIT} tests how it renders in a browser. */
 final class ReportPageTest {
     private static final String HOSTILE = "</script><script>document.title='{{data}}$1'</script>\u0000\u2028\"'\\<!--";
 

@@ -14,8 +14,8 @@ import kvctl.check.Verdict;
 import kvctl.cli.verify.workload.Timeline;
 
 /**
- * A run to draw: eight clients for 20 s, faults, elections, moves, and if wanted a read by a leader that is none any
- * more.
+ * A synthetic check run for report tests: eight clients for 20 seconds, with faults, elections, shard migrations and
+ * optionally a stale read from a deposed leader.
  */
 record ReportSamples(Verdict verdict, History history, Timeline timeline) {
     private static final long MS = 1_000_000;
@@ -24,8 +24,10 @@ record ReportSamples(Verdict verdict, History history, Timeline timeline) {
     private static final String STALE_KEY = "account:7";
 
     /**
-     * @param keys beside the one that is read stale
-     * @param everyUs from one call of a client to its next, on average half of it
+     * Generates a synthetic run and checks its history.
+     *
+     * @param keys the number of keys, not counting the one with the stale read
+     * @param maxThinkTimeUs the maximum pause between a client's operations; the average is half of this
      */
     static ReportSamples run(boolean violated, int keys, int everyUs) {
         Run run = new Run(keys, everyUs);
@@ -74,7 +76,10 @@ record ReportSamples(Verdict verdict, History history, Timeline timeline) {
         return START_NS + ms * MS;
     }
 
-    /** A register for each key, in the order of calls: each takes effect in the middle of its operation. */
+    /**
+     * Generates a history by modeling each key as a register. Operations apply in invocation order, each at the
+     * midpoint of its duration.
+     */
     private static final class Run {
         private final SplittableRandom random = new SplittableRandom(4);
         private final List<Operation> operations = new ArrayList<>();
@@ -86,7 +91,7 @@ record ReportSamples(Verdict verdict, History history, Timeline timeline) {
             this.everyUs = everyUs;
         }
 
-        /** Its keys are its own, so that any times will do. */
+        /** Generates the operations of one client. No other client uses its keys, so any timing is linearizable. */
         void client(int process) {
             Map<String, String> values = new HashMap<>();
             Map<String, Long> versions = new HashMap<>();
@@ -130,7 +135,10 @@ record ReportSamples(Verdict verdict, History history, Timeline timeline) {
             return nowNs > at(1_900) && nowNs < at(2_500) || nowNs > at(9_000) && nowNs < at(9_800);
         }
 
-        /** The deposed leader of g1 answers with what the new one's clients have overwritten. */
+        /**
+         * Adds a stale read: the deposed leader of g1 returns a value that clients of the new leader have already
+         * overwritten.
+         */
         void staleRead() {
             long version = 0;
             for (long ms = 100; ms < 11_400; ms += 90) {

@@ -21,6 +21,7 @@ import kvctl.cli.verify.workload.Timeline;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests which faults a {@link ReproScript} includes and the script that it generates. */
 class ReproScriptTest {
     private static final long S = 1_000_000_000;
     private static final long START_NS = 500 * S;
@@ -37,7 +38,10 @@ class ReproScriptTest {
         return new Timeline.Trouble(command, at(from), at(to));
     }
 
-    /** A write that was answered at 30 s, and at 31 s a read that does not see it; beside it a key that is sound. */
+    /**
+     * Returns the verdict for a history in which a read at 31 s misses a write that completed at 30 s. The history also
+     * contains a key without violations.
+     */
     private static Verdict staleRead() {
         Call put = Call.put(1, "k", "new", at(29.9));
         Call get = Call.get(2, "k", at(30.9));
@@ -113,7 +117,7 @@ class ReproScriptTest {
                 .isNull();
     }
 
-    /** Everything that a nemesis can do stands in the script as a command that exists. */
+    /** Every fault that a nemesis can inject must appear in the script as a valid command. */
     @Test
     void theScriptIsOneThatKvctlUnderstands() throws Exception {
         Schedule.Stage stage = new Schedule.Stage(List.of("n1", "n2", "n3"), List.of("g1", "g2"), 16);
@@ -129,7 +133,9 @@ class ReproScriptTest {
         assertThat(Files.readString(file)).contains("heal\n", "resume all\n", "start all --wait 0\n");
     }
 
-    /** What it says on standard error. */
+    /**
+     * Runs the script with {@code --dry-run}. Returns its standard error if it fails, and otherwise an empty string.
+     */
     private static String dryRun(Path file) {
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         Console console = new Console(

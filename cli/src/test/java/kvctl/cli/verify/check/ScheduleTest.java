@@ -11,6 +11,7 @@ import kvctl.cli.verify.check.Schedule.Kind;
 import kvctl.text.UserException;
 import org.junit.jupiter.api.Test;
 
+/** Tests the generation of random fault schedules and the parsing of fault types. */
 class ScheduleTest {
     private static final Schedule.Stage FIVE =
             new Schedule.Stage(List.of("n1", "n2", "n3", "n4", "n5"), List.of("g1", "g2"), 16);

@@ -20,7 +20,7 @@ import kvctl.text.UserException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** At the prompt the second Ctrl-C interrupts the thread of the command. */
+/** Tests how commands handle a second Ctrl-C in the REPL, which interrupts the command's thread. */
 final class SecondInterruptTest {
     private final TestConsole kv = new TestConsole();
 

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
+/** Tests how successive cluster snapshots are converted to intervals of leaders, shard owners and faults. */
 class TimelineBuilderTest {
     private long nowNs;
     private Map<String, Long> faults = Map.of();
@@ -50,7 +51,7 @@ class TimelineBuilderTest {
 
     @Test
     void whatOthersBrokeIsSeenAndWhatIsKnownIsNotToldTwice() {
-        faults = Map.of("kill n3", 800L); // Before the load began.
+        faults = Map.of("kill n3", 800L); // This fault was injected before the workload started.
         saw(1_000, "n1", 1);
         faults = Map.of("isolate n2", 1_900L, "pause n1", 1_950L);
         saw(2_000, "n1", 1);
