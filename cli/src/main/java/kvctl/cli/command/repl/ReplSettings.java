@@ -18,7 +18,9 @@ import kvctl.text.UserException;
 final class ReplSettings {
     static final String PROMPT = "{cluster} {up}/{nodes} s{served}/{shards}{problems}> ";
 
-    /** The value of the {@code read} and {@code ack} settings that selects the default from the cluster's topology. */
+    /**
+     * The value of the {@code "read"} and {@code "ack"} settings that selects the default from the cluster's topology.
+     */
     static final String AS_TOPOLOGY = "default";
 
     private static final Map<String, String> DEFAULTS = new LinkedHashMap<>();
@@ -40,8 +42,8 @@ final class ReplSettings {
     /**
      * Creates the default settings.
      *
-     * @param base the settings from the environment and the command line, which supply the initial {@code read} and
-     *     {@code ack} values
+     * @param base the settings from the environment and the command line, which supply the initial {@code "read"} and
+     *     {@code "ack"} values
      */
     ReplSettings(Settings base) {
         values.put("read", base.reads() == null ? AS_TOPOLOGY : Consistency.word(base.reads()));
