@@ -130,9 +130,9 @@ final class FullScreen implements AutoCloseable {
     }
 
     /**
-     * Reads the next key press. Returns the character typed, or one of {@code up}, {@code down}, {@code left},
-     * {@code right}, {@code esc} and {@code ctrl-c}. Returns {@code end} if the terminal has been closed, and an empty
-     * string if no recognized key arrives within {@code timeoutMs}.
+     * Reads the next key press. Returns the character typed, or one of {@code "up"}, {@code "down"}, {@code "left"},
+     * {@code "right"}, {@code "esc"} and {@code "ctrl-c"}. Returns {@code "end"} if the terminal has been closed, and
+     * an empty string if no recognized key arrives within {@code timeoutMs}.
      */
     String key(long waitMs) throws IOException {
         NonBlockingReader keys = terminal.reader();

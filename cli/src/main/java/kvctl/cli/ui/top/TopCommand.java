@@ -113,8 +113,8 @@ public final class TopCommand implements Callable<Integer> {
     }
 
     /**
-     * Returns the start of a command that addresses the same cluster from another shell: {@code kvctl} for the default
-     * cluster, and otherwise {@code kvctl -c NAME}.
+     * Returns the start of a command that addresses the same cluster from another shell: {@code "kvctl"} for the
+     * default cluster, and otherwise {@code "kvctl -c NAME"}.
      */
     private static String kvctl(Map<String, String> env, Target target) {
         try {
