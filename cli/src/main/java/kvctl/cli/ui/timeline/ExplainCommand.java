@@ -29,6 +29,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
+/** The {@code explain} command, which sends one traced request and shows how long each step of its processing took. */
 @Command(
         name = "explain",
         header = "Run a put, append, get or join, and show each step with its time.",
@@ -45,12 +46,18 @@ import picocli.CommandLine.Spec;
             "    kvctl explain join g3 n1 n2 n3"
         })
 public final class ExplainCommand {
-    /** The answer waits for a majority only; the others mostly follow at once. */
+    /**
+     * How long to wait for the remaining followers to appear in the trace. The response waits only for a majority, but
+     * the other followers usually acknowledge the entry right afterwards.
+     */
     private static final long COPIES_MS = 400;
 
     private static final long LOOK_MS = 20;
 
-    /** For what only that node can tell. */
+    /**
+     * How long to wait for each node when diagnosing a failed request. The timeout is generous because a slow node may
+     * be the only one that knows about the entry.
+     */
     private static final long LATE_MS = 5_000;
 
     private static final long WARM_MS = 100;
@@ -59,7 +66,7 @@ public final class ExplainCommand {
     private String verb;
     private String keyWord;
 
-    /** Null: there is none to write. */
+    /** The value argument as typed, or null for a read. */
     private String valueWord;
 
     public ExplainCommand(Shell shell) {
@@ -140,7 +147,7 @@ public final class ExplainCommand {
         return 0;
     }
 
-    /** Reads once, so that what is measured is the request and not how Java loads what that takes. */
+    /** Performs one untraced read first, so that JVM class loading is not included in the measured time. */
     private static void warm(Connection connection, byte[] key) {
         connection.ask(client -> Ways.send(client, 0, "get", key, null)
                 .handle((result, error) -> true)
@@ -148,8 +155,11 @@ public final class ExplainCommand {
     }
 
     /**
-     * How many of the group's nodes tell of ways. One that is too old would end the connection and so leave open what became
-     * of a write: nothing is sent then. Afterwards there are connections, whose making is not to be in what is measured.
+     * Returns how many of the group's nodes respond to trace queries. This also opens the connections, which keeps
+     * connection setup out of the measured time.
+     *
+     * @throws UserException if a node runs a release without tracing. That node would close the connection and leave
+     *     the outcome of a write unknown, so the request must not be sent.
      */
     private int tellers(ShardMap map, ShardMap.Group group) {
         List<Integer> ids = group.nodeIds();
@@ -242,7 +252,10 @@ public final class ExplainCommand {
         shell.console().flush();
     }
 
-    /** The error, with where the entry stands if a node has made one. */
+    /**
+     * Builds the exception for a failed request. If a node appended a log entry for the request, adds that entry's
+     * replication status to the message and, in table output, prints the partial trace.
+     */
     private RuntimeException unfinished(KvException error, long wayId, ShardMap map, ShardMap.Group group) {
         List<Way> ways = NodePollResult.ofEach(
                 shell.connection(),

@@ -24,6 +24,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/** The {@code log} command, which shows the Raft logs of a group's replicas side by side. */
 @Command(
         name = "log",
         header = "Show the Raft logs of a group's replicas side by side.",
@@ -43,7 +44,10 @@ public final class LogCommand implements Callable<Integer> {
     private static final int MOST = 100_000;
     private static final long STEP_MS = 200;
 
-    /** In formats for programs, where nothing says how many. */
+    /**
+     * The default for {@code -n} in machine-readable output, where the terminal width cannot determine the number of
+     * entries.
+     */
     private static final int FEW = 20;
 
     private final Shell shell;
@@ -134,7 +138,7 @@ public final class LogCommand implements Callable<Integer> {
                 NodePollResult.ofEach(shell.connection(), ids, (client, id) -> EntryTexts.ask(client, id, last)));
     }
 
-    /** The group's logs; nodes that do not answer are not in it. */
+    /** Collects the logs of a group's replicas from the poll results, omitting nodes that did not respond. */
     static GroupLogs logs(ShardMap.Group group, Map<ShardMap.Node, NodePollResult> looks) {
         List<NodeSight.Replica> replicas = looks.values().stream()
                 .map(look -> look.replica(group.groupId()))
@@ -170,7 +174,10 @@ public final class LogCommand implements Callable<Integer> {
         }
     }
 
-    /** A row for each entry; one without an entry for a node that tells of none. */
+    /**
+     * Writes one output row per log entry of a node, or a single row with empty entry columns if the node reports no
+     * entries.
+     */
     private void write(
             Rows rows, ShardMap.Group group, String place, NodePollResult look, GroupLogs logs, EntryTexts texts) {
         NodeSight.Replica replica = look.replica(group.groupId());

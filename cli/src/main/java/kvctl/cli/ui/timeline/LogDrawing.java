@@ -17,7 +17,7 @@ import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 
-/** The logs of one group for a terminal: a row for each node, a cell for each entry. */
+/** Renders the Raft logs of one group for a terminal, with a row for each node and a cell for each entry. */
 final class LogDrawing {
     private static final int ROLE_WIDTH = 26;
     private static final int CONTENTS = 5;
@@ -28,10 +28,14 @@ final class LogDrawing {
     private final Integer count;
     private final EntryTexts texts;
 
-    /** The marks that were used, with what they mean. */
+    /** Maps each symbol used in the rendered logs to its explanation. */
     private final Map<String, String> legend = new LinkedHashMap<>();
 
-    /** @param count of entries; null: what fits */
+    /**
+     * Creates a renderer for the logs of one group.
+     *
+     * @param count the number of entries to show, or null for as many as fit the terminal width
+     */
     LogDrawing(Console console, ShardMap map, ShardMap.Group group, Integer count, EntryTexts texts) {
         this.console = console;
         this.map = map;
@@ -40,7 +44,11 @@ final class LogDrawing {
         this.texts = texts;
     }
 
-    /** The lines of the drawing. @param wanted names of the nodes that are drawn */
+    /**
+     * Renders the logs as lines of text.
+     *
+     * @param selectedNodes the names of the nodes to show
+     */
     List<String> draw(Map<ShardMap.Node, NodePollResult> looks, List<String> wanted) {
         List<String> lines = new ArrayList<>();
         GroupLogs logs = LogCommand.logs(group, looks);
@@ -85,7 +93,10 @@ final class LogDrawing {
         return lines;
     }
 
-    /** The last entries that are drawn, each once: in a cell there is no room for what it holds. */
+    /**
+     * Lists the contents of the last few displayed entries, one line per index, because a cell is too narrow to show
+     * them.
+     */
     private List<String> contents(
             Map<ShardMap.Node, NodePollResult> looks, List<String> wanted, long first, long last) {
         List<String> lines = new ArrayList<>();
@@ -113,7 +124,10 @@ final class LogDrawing {
                 .toList());
     }
 
-    /** The log of a program is empty, or it keeps that to itself. */
+    /**
+     * Returns whether the replica is an external program that reports no entries, either because its log is empty or
+     * because it does not expose its log.
+     */
     private boolean tellsNoEntries(Replica replica) {
         return map.isOfPrograms() && replica.stretches().isEmpty();
     }
@@ -153,7 +167,8 @@ final class LogDrawing {
         }
         long committed = logs.committed(replica);
         long lostFrom = logs.lostFrom(replica);
-        StringBuilder row = new StringBuilder(" "); // So that terms end where the indexes do, and marks stand behind.
+        // Shift by one column, so that terms align with the indexes and symbols follow them.
+        StringBuilder row = new StringBuilder(" ");
         for (long index = first; index <= last; index++) {
             String cell = "";
             Color ink = Color.PLAIN;

@@ -1,5 +1,5 @@
 /**
- * What has happened in a cluster, in the terminal: {@code log} draws the logs of a group beside each other, {@code timeline} lists
- * the events, and {@code explain} follows one request.
+ * Commands that show a cluster's history in the terminal: {@code log} draws the Raft logs of a group side by side,
+ * {@code timeline} lists events, and {@code explain} traces a single request.
  */
 package kvctl.cli.ui.timeline;

@@ -26,31 +26,40 @@ import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.ProgramDiagnostic;
 import kvctl.text.UserException;
 
-/** Gives the page the few rows of its sequence diagram that it has room for, so that it is as quick with any number of messages. */
+/**
+ * Paginates the message log for the web UI's sequence diagram. Each request returns only the rows that fit on the
+ * screen, so the UI stays fast however many messages have been logged.
+ */
 final class MessageWindow {
     private static final int ROWS_MOST = 200;
     private static final int TYPES_MOST = 40;
 
     private final Supplier<ClusterDir> dir;
 
-    /** The kinds of all messages up to {@link #surveyed}: the page offers them as filters. */
+    /** The message types found in the log up to {@link #scannedPosition}. The web UI offers them as filters. */
     private final Set<String> types = new TreeSet<>();
 
     private boolean hasServices;
     private long surveyed;
 
-    /** One of the two is null. */
+    /** A row of the sequence diagram: either a message or a marker. Exactly one of the two is null. */
     private record Row(long atUs, LoggedMessage message, Mark mark) {}
 
-    /** @param dir gives null for a cluster of another machine */
+    /**
+     * Creates a pager for the message log of a cluster.
+     *
+     * @param dir supplies the cluster's directory, or null if the cluster runs on another machine
+     */
     MessageWindow(Supplier<ClusterDir> dir) {
         this.dir = dir;
     }
 
     /**
-     * @param query as of a form: {@code rows} up to a time and as many after it; the time as {@code at} in microseconds or as {@code
-     *     until}, a time of day, else now; {@code node} and {@code type} any number of times
-     * @return JSON
+     * Returns the diagram rows around a point in time as JSON, or a JSON error if the request is invalid.
+     *
+     * @param query URL-encoded form data. {@code rows} is the number of rows to return on each side of the point in
+     *     time. That point is given by {@code at} (in microseconds) or {@code until} (a time of day) and defaults to
+     *     now. The filters {@code node} and {@code type} may be repeated.
      */
     synchronized String answer(String query) {
         try {
@@ -112,7 +121,7 @@ final class MessageWindow {
     }
 
     private void survey(MessageFiles files, List<String> nodes) {
-        if (surveyed > files.end()) { // The cluster was made anew.
+        if (surveyed > files.end()) { // The log has shrunk, so the cluster was recreated.
             surveyed = 0;
             hasServices = false;
             types.clear();
@@ -123,7 +132,7 @@ final class MessageWindow {
                 types.add(message.type());
             }
             hasServices = hasServices || ofServices.test(message);
-            return false; // Those like it tell nothing new.
+            return false; // Skip further messages with the same sender, receiver and type; they add nothing.
         };
         surveyed = files.forward(surveyed, MessageFiles.END, noting, message -> true);
     }

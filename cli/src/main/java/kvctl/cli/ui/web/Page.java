@@ -19,22 +19,28 @@ import kvctl.node.topology.TopologyException;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/** The page of one cluster with all that is behind it: for its owner on loopback, and for guests wherever the owner says. */
+/**
+ * The web UI of one cluster. Combines the cluster monitor, the lessons and up to two HTTP servers: one with full
+ * control for the owner, on the loopback interface, and an optional read-only one for spectators, on an address that
+ * the owner chooses.
+ */
 final class Page implements AutoCloseable {
     private final LiveCluster cluster;
     private final PageLessons lessons;
 
-    /** Ctrl-C in the middle of a lesson leaves a sound cluster, too. */
+    /** Ends a running lesson when the JVM exits, so that Ctrl-C during a lesson also leaves the cluster healthy. */
     private final Thread atExit;
 
     private PageServer own;
     private PageServer guests;
 
     /**
-     * @param settings name the cluster
-     * @param kvctl how a command begins that is to go to this cluster
-     * @param port 0: any that is free
-     * @throws UserException if the port can't be had
+     * Starts monitoring the cluster and serving the owner's web UI.
+     *
+     * @param settings the settings that select the cluster
+     * @param commandPrefix the start of a command line that targets this cluster, such as {@code kvctl -c demo}
+     * @param port the port to listen on, or 0 for any free port
+     * @throws UserException if the port cannot be bound
      */
     Page(Runner commands, Settings settings, Map<String, String> env, String kvctl, int port) {
         cluster = new LiveCluster(() -> Target.find(env, settings));
@@ -68,7 +74,7 @@ final class Page implements AutoCloseable {
         try {
             return dir == null ? List.of() : StoredTopology.read(dir).service().names();
         } catch (TopologyException e) {
-            return List.of(); // Whoever starts the nodes is told what is wrong with it.
+            return List.of(); // An invalid topology is reported when the nodes are started.
         }
     }
 
@@ -76,7 +82,11 @@ final class Page implements AutoCloseable {
         return own;
     }
 
-    /** Serves guests there, and no longer where it did before. @return their address */
+    /**
+     * Starts a read-only server for spectators on the given address, replacing any previous one.
+     *
+     * @return the URL for spectators
+     */
     String share(InetSocketAddress address) {
         if (guests != null) {
             guests.close();

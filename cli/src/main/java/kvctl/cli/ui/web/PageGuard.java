@@ -12,14 +12,14 @@ import java.util.Set;
 import java.util.function.Supplier;
 
 /**
- * Lets in who has the page's address: a secret is in it, for the page may do what its owner may. Other users of the machine
- * don't know it, nor do pages of other sites; these are also refused by what only browsers can tell, as the nodes' own HTTP
- * does it.
+ * Access control for the web UI. The UI acts with its owner's rights, so every URL must contain a random secret, which
+ * other users of the machine and other websites do not know. As in the nodes' own HTTP API, cross-site requests are
+ * also rejected based on the headers that browsers set.
  */
 final class PageGuard {
     private static final int SECRET_BYTES = 12;
 
-    /** People copy it from a projector. */
+    /** The secret in the spectators' URL is short, because people copy it from a projector. */
     private static final int GUESTS_SECRET_BYTES = 5;
 
     private static final Set<String> OWN_NAMES = Set.of("127.0.0.1", "localhost", "[::1]");
@@ -29,8 +29,11 @@ final class PageGuard {
     private final Supplier<List<String>> names;
 
     /**
-     * @param isForGuests they only watch, from other machines, which know this one by any name
-     * @param names of proxies before the page, which may speak TLS to the browser
+     * Creates a guard with a new random secret.
+     *
+     * @param isReadOnly whether the server is for spectators, who connect from other machines and may therefore use any
+     *     host name
+     * @param proxyHostNames supplies the host names of reverse proxies in front of the web UI, which may terminate TLS
      */
     PageGuard(boolean isForGuests, Supplier<List<String>> names) {
         this.names = names;
@@ -40,12 +43,12 @@ final class PageGuard {
         secret = HexFormat.of().formatHex(bytes);
     }
 
-    /** Every path begins with it. */
+    /** Returns the secret prefix that every request path must start with. */
     String prefix() {
         return "/" + secret + "/";
     }
 
-    /** Why a request is refused; null if it is not. */
+    /** Returns the reason to reject the request, or null if the request is allowed. */
     String problem(HttpExchange exchange) {
         Headers headers = exchange.getRequestHeaders();
         String host = String.valueOf(headers.getFirst("Host"));
@@ -72,9 +75,9 @@ final class PageGuard {
                 : "The address lacks its secret part: use the address that 'kvctl ui' printed.";
     }
 
-    /** Takes as long for every wrong secret, so that it can't be guessed piece by piece. */
+    /** Returns whether the path starts with the secret. Compares in constant time to prevent timing attacks. */
     private boolean isKnown(String path) {
-        String whole = path + "/"; // People leave it out when they type the address.
+        String whole = path + "/"; // Users often omit the trailing slash when they type the URL.
         String shown = whole.substring(0, Math.min(whole.length(), prefix().length()));
         return MessageDigest.isEqual(bytes(shown), bytes(prefix()));
     }

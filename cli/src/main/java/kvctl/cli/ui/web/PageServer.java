@@ -23,7 +23,10 @@ import java.util.function.UnaryOperator;
 import kvctl.cli.core.monitor.Viewers;
 import kvctl.node.http.StaticAsset;
 
-/** Serves the page: its files, what happens as server-sent events, and to its owner what is to be run. */
+/**
+ * The HTTP server of the web UI. Serves the static files, streams cluster updates as server-sent events and, unless it
+ * is read-only, executes the commands that the owner posts.
+ */
 final class PageServer implements AutoCloseable {
     private static final int LINE_MOST_BYTES = 64 << 10;
     private static final int PAGES_MOST = 32;
@@ -34,7 +37,10 @@ final class PageServer implements AutoCloseable {
             "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:;"
                     + " form-action 'none'; frame-ancestors 'none'; base-uri 'none'";
 
-    /** The files of this page alone; the others are those of every picture. Those in a folder stay out of the simulated page. */
+    /**
+     * The static files specific to this UI; all others are shared visualization files, see {@link StaticAsset}. Files
+     * in a subdirectory are not bundled into the in-browser simulation.
+     */
     private static final Set<String> FILES = Set.of(
             "picture.html",
             "ui.js",
@@ -50,14 +56,20 @@ final class PageServer implements AutoCloseable {
 
     private static final Predicate<String> ALL_ENTRIES = text -> true;
 
-    /** Guests have no right to read keys: they see the entries that hold none, and those that lessons write. */
+    /**
+     * Selects the log entries whose contents spectators may see. Spectators are not allowed to read keys, so they see
+     * only entries that contain no key and entries written by lessons.
+     */
     private static final Predicate<String> GUESTS_ENTRIES = text ->
             text.matches("no-op|members|map|time passes|(delete KEY|KEY\\+?=((?!, | if ).)*)( if KEY …| if v\\d+)?"
                     .replace("KEY", "(lesson|\\{lesson}:lock)"));
 
     private final HttpServer server;
 
-    /** One for each open page, and some for files and commands; a request beyond them is dropped (HAZARDS A1). */
+    /**
+     * Provides a thread for each open event stream, plus some for files and commands. Requests beyond the pool's limit
+     * are dropped (HAZARDS A1).
+     */
     private final ExecutorService threads = new ThreadPoolExecutor(
             0, 2 * GUESTS_MOST, 1, TimeUnit.MINUTES, new SynchronousQueue<>(), PageServer::thread);
 
@@ -68,11 +80,14 @@ final class PageServer implements AutoCloseable {
     private final Map<String, UnaryOperator<String>> orders;
 
     /**
-     * @param address port 0: any that is free
-     * @param viewers null: the page needs no cluster
-     * @param orders by their paths, each from the body of a POST to JSON; none: the page is for guests, who only watch
-     * @param names see {@link PageGuard}
-     * @throws IOException if the port can't be had
+     * Binds the address and starts serving.
+     *
+     * @param address the address to listen on; port 0 selects any free port
+     * @param viewers the source of cluster updates, or null to serve the in-browser simulation, which needs no cluster
+     * @param postHandlers handlers by path, each mapping the body of a POST request to a JSON response; if empty, the
+     *     server is read-only
+     * @param proxyHostNames the host names of reverse proxies, see {@link PageGuard}
+     * @throws IOException if the port cannot be bound
      */
     PageServer(
             InetSocketAddress address,
@@ -85,15 +100,19 @@ final class PageServer implements AutoCloseable {
         host = address.getHostString();
         guard = new PageGuard(isForGuests(), names);
         pages = new Semaphore(isForGuests() ? GUESTS_MOST : PAGES_MOST);
-        System.setProperty("sun.net.httpserver.nodelay", "true"); // Ten small messages a second must not wait.
-        System.setProperty("sun.net.httpserver.maxReqTime", "30"); // Seconds for a request to arrive.
+        // Set TCP_NODELAY: the ten small events per second must not be delayed.
+        System.setProperty("sun.net.httpserver.nodelay", "true");
+        System.setProperty("sun.net.httpserver.maxReqTime", "30"); // Time limit for receiving a request, in seconds.
         server = HttpServer.create(address, 0);
         server.setExecutor(threads);
         server.createContext("/", this::answer);
         server.start();
     }
 
-    /** Serves the one file that has the page and its simulated cluster. */
+    /**
+     * Starts a server for the in-browser simulation, a single HTML file that contains both the UI and a simulated
+     * cluster.
+     */
     static PageServer simulated(InetSocketAddress address) throws IOException {
         return new PageServer(address, null, Map.of(), List::of);
     }
@@ -108,7 +127,7 @@ final class PageServer implements AutoCloseable {
         return orders.isEmpty();
     }
 
-    /** For a browser, with the secret that lets it in. */
+    /** Returns the URL to open in a browser, including the secret that grants access. */
     String address() {
         return "http://" + (host.contains(":") ? "[" + host + "]" : host) + ":" + port() + guard.prefix();
     }
@@ -141,8 +160,9 @@ final class PageServer implements AutoCloseable {
         String method = exchange.getRequestMethod();
         StaticAsset file = method.equals("GET") ? file(path) : null;
         if (viewers == null) {
+            // The HTML file declares the rest of the policy.
             exchange.getResponseHeaders()
-                    .set("Content-Security-Policy", "frame-ancestors 'none'"); // The file has the rest.
+                    .set("Content-Security-Policy", "frame-ancestors 'none'");
             send(exchange, 200, "text/html", resource("raft.html"));
         } else if (path.equals("events") && method.equals("GET")) {
             events(exchange);
@@ -155,7 +175,10 @@ final class PageServer implements AutoCloseable {
         }
     }
 
-    /** Null if there is none. The script of guests is the one that only shows. */
+    /**
+     * Returns the static file for a path, or null if there is none. A read-only server substitutes the display-only
+     * script {@code feed.js} for {@code ui.js}.
+     */
     private StaticAsset file(String path) throws IOException {
         String name = path.isEmpty() ? "picture.html" : path.equals("ui.js") && isForGuests() ? "feed.js" : path;
         if (!FILES.contains(name)) {
@@ -190,7 +213,10 @@ final class PageServer implements AutoCloseable {
                 order.apply(new String(line, UTF_8)).getBytes(UTF_8));
     }
 
-    /** Ends when the page is closed, or can't keep up; then it asks again by itself. */
+    /**
+     * Streams server-sent events until the browser disconnects or falls behind. A browser that fell behind reconnects
+     * automatically.
+     */
     private void events(HttpExchange exchange) throws IOException {
         if (!pages.tryAcquire()) {
             send(exchange, 503, "text/plain", "Too many pages are open.".getBytes(UTF_8));

@@ -18,7 +18,7 @@ import kvctl.cli.ui.lesson.LessonCluster;
 import kvctl.cli.ui.lesson.ShellCluster;
 import kvctl.text.UserException;
 
-/** Runs what is clicked or typed on the page: the same commands, by the same way, as a shell does. */
+/** Runs the commands that are clicked or typed in the web UI, using the same code path as the CLI. */
 final class PageShell {
     private static final int MAX_OUTPUT_BYTES = 64 << 10;
     private static final String TRUNCATED = "... (truncated; run the command in a terminal to see all of it)";
@@ -27,14 +27,18 @@ final class PageShell {
     private final Settings settings;
     private final Map<String, String> env;
 
-    /** @param settings name the cluster */
+    /**
+     * Creates a runner for the commands of one cluster.
+     *
+     * @param settings the settings that select the cluster
+     */
     PageShell(Runner commands, Settings settings, Map<String, String> env) {
         this.commands = commands;
         this.settings = settings;
         this.env = env;
     }
 
-    /** The cluster for a lesson, in a shell of its own whose output nobody reads. */
+    /** Opens the cluster for a lesson, in a separate shell whose output is discarded. */
     LessonCluster forLesson() {
         Shell shell = open(OutputStream.nullOutputStream(), OutputStream.nullOutputStream());
         return new ShellCluster(shell, commands.on(shell));
@@ -46,7 +50,10 @@ final class PageShell {
         return shell;
     }
 
-    /** Runs a command line; any thread. Returns JSON: its exit code, its errors, and what it has read. */
+    /**
+     * Runs a command line and returns JSON with its exit code, its error output and, for a read command, its standard
+     * output. May be called from any thread.
+     */
     String run(String text) {
         CapturedOutput out = new CapturedOutput(MAX_OUTPUT_BYTES);
         ByteArrayOutputStream err = new ByteArrayOutputStream();
@@ -83,7 +90,8 @@ final class PageShell {
             throw UserException.usage("Type a command, such as: put city Delhi", null);
         }
         if (words.length > 2 && words[0].equals("-c") && words[1].equals(settings.cluster())) {
-            words = Arrays.copyOfRange(words, 2, words.length); // As the page shows its commands.
+            // The web UI displays commands with this prefix, so accept it.
+            words = Arrays.copyOfRange(words, 2, words.length);
         }
         CommandTable.Row command = CommandTable.of(words);
         if (command == null || !command.isForPage()) {

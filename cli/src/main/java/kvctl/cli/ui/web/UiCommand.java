@@ -18,6 +18,10 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
+/**
+ * The {@code ui} command, which serves the web UI and prints its URL. In the REPL the server keeps running in the
+ * background; otherwise the command blocks until it is interrupted.
+ */
 @Command(
         name = "ui",
         header = "Watch the cluster live in your browser, and break it by clicks.",
@@ -63,7 +67,11 @@ public final class UiCommand implements Callable<Integer> {
             description = "Serve the page with five simulated nodes that run in the browser; it needs no cluster.")
     private boolean simulated;
 
-    /** @param commands run what is clicked */
+    /**
+     * Creates the {@code ui} command.
+     *
+     * @param commands runs the commands that are clicked or typed in the web UI
+     */
     public UiCommand(Shell shell, Runner commands) {
         this.shell = shell;
         this.commands = commands;
@@ -78,7 +86,7 @@ public final class UiCommand implements Callable<Integer> {
         if (simulated) {
             return simulate(guests);
         }
-        shell.connection().map(); // Says what is wrong, if nobody answers.
+        shell.connection().map(); // Fails with a helpful error if the cluster is unreachable.
         Target target = shell.connection().target();
         if (page == null
                 || port != 0 && port != page.own().port()
@@ -106,7 +114,10 @@ public final class UiCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** Each browser has a cluster of its own, so guests get the same page. */
+    /**
+     * Serves the in-browser simulation until interrupted. Each browser simulates its own cluster, so spectators get the
+     * same UI as the owner.
+     */
     private int simulate(InetSocketAddress guests) {
         InetSocketAddress address = guests == null ? new InetSocketAddress("127.0.0.1", port) : guests;
         try (PageServer server = PageServer.simulated(address)) {
@@ -136,7 +147,11 @@ public final class UiCommand implements Callable<Integer> {
         return address;
     }
 
-    /** @param shared null: there is no page for guests */
+    /**
+     * Prints the URLs of the web UI.
+     *
+     * @param spectatorUrl the read-only URL, or null if the UI is not shared
+     */
     private void print(String address, String shared) {
         if (shell.settings().format() == Format.AUTO) {
             shell.console().line(address);

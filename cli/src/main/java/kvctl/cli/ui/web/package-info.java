@@ -1,5 +1,5 @@
 /**
- * {@code ui}: a page that shows a whole cluster while it runs, and does what is clicked there. Its files are in the resources of this
- * package and of {@code kvctl.node.http}.
+ * The {@code ui} command and its HTTP server. The web UI shows a running cluster live and turns the user's clicks into
+ * commands. Its static files are in the resources of this package and of {@code kvctl.node.http}.
  */
 package kvctl.cli.ui.web;
