@@ -11,18 +11,20 @@ import kvctl.cli.core.syntax.Words;
 import kvctl.text.UserException;
 
 /**
- * The steps of a lesson, in order. Words in braces are names that the cluster gives, see {@link LessonVariables}.
+ * An interactive lesson, consisting of a sequence of steps. Names in braces within its text are variables whose values
+ * come from the cluster, see {@link LessonVariables}.
  *
- * @param end commands that undo it, whatever came of it
+ * @param cleanupCommands the commands that undo the lesson's changes, however the lesson ended
  */
 public record Lesson(String name, String title, List<Step> steps, List<String> end) {
     /**
-     * Says something, or asks what will happen; then it happens.
+     * One step of a lesson. It shows some text or asks the students to predict an outcome, and then performs its
+     * actions on the cluster.
      *
-     * @param ask empty: nothing is asked
-     * @param answer number of the right choice, from 1
-     * @param actions commands, claims and directions, each with its mark as {@code lessons.txt} explains it
-     * @param because why, told when it has happened
+     * @param question the multiple-choice question, or empty if the step has none
+     * @param correctChoice the 1-based number of the correct choice
+     * @param actions the commands, assertions and directives, each with the prefix documented in {@code lessons.txt}
+     * @param explanation the text shown after the actions have run
      */
     record Step(String say, String ask, List<String> choices, int answer, List<String> actions, String because) {
         static Step of(List<String> lines) {
@@ -48,17 +50,19 @@ public record Lesson(String name, String title, List<Step> steps, List<String> e
         }
     }
 
-    /** As {@code lessons.txt} has them, in the order of the lecture: a blank line ends a step. */
+    /** Loads the lessons of {@code lessons.txt}, in teaching order. In that file, a blank line ends a step. */
     public static List<Lesson> all() {
         return of(text("lessons.txt"));
     }
 
-    /** Those for a cluster that runs {@code examples/programs/mistakes.py}. */
+    /** Loads the lessons for a cluster that runs {@code examples/programs/mistakes.py}. */
     public static List<Lesson> ofPrograms() {
         return of(text("program-lessons.txt"));
     }
 
-    /** Those of a text, where there are no resources. */
+    /**
+     * Parses lessons from text. The in-browser simulation calls this directly, because it has no classpath resources.
+     */
     public static List<Lesson> of(String text) {
         List<Lesson> all = new ArrayList<>();
         for (String block : text.split("\n\n+")) {
@@ -77,7 +81,11 @@ public record Lesson(String name, String title, List<Step> steps, List<String> e
         return all;
     }
 
-    /** @throws UserException if there is none of that name */
+    /**
+     * Returns the lesson with the given name.
+     *
+     * @throws UserException if there is no such lesson
+     */
     public static Lesson named(List<Lesson> all, String name) {
         List<String> names = all.stream().map(Lesson::name).toList();
         if (!names.contains(name)) {
@@ -88,14 +96,14 @@ public record Lesson(String name, String title, List<Step> steps, List<String> e
         return all.get(names.indexOf(name));
     }
 
-    /** Its commands as they are written. */
+    /** Returns the commands of all steps, without expanding their variables. */
     public List<String> commands() {
         return steps.stream()
                 .flatMap(step -> marked(step.actions(), "$ ").stream())
                 .toList();
     }
 
-    /** It moves a shard to another group. */
+    /** Returns whether the lesson needs a second group because it migrates a shard. */
     boolean needsTwoGroups() {
         return commands().stream().anyMatch(line -> line.contains("{other}"));
     }

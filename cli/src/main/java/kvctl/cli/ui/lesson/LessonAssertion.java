@@ -18,12 +18,15 @@ import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Voice;
 
-/** Holds a sentence of a lesson against what the nodes say, so that no class is told something that did not happen. */
+/**
+ * Checks an assertion in a lesson against the state that the nodes report, so that a lesson never describes something
+ * that did not happen.
+ */
 final class LessonAssertion {
-    /** Of each log, so many are looked at. */
+    /** The number of most recent entries that are inspected in each log. */
     static final int ENTRIES = 20;
 
-    /** The sentences that are understood. A list of nodes has commas between them. */
+    /** Maps the regular expression of each supported assertion to its check. Lists of nodes are comma-separated. */
     private static final Map<String, BiPredicate<LessonAssertion, Matcher>> FORMS = Map.ofEntries(
             Map.entry("no node leads", (now, words) -> now.logs.leader() == null),
             Map.entry(
@@ -67,7 +70,7 @@ final class LessonAssertion {
     private final ShardMap map;
     private final ShardMap.Group group;
 
-    /** Of the nodes that answer, by name. */
+    /** The replicas on the nodes that responded, by node name. */
     private final Map<String, Replica> replicas = new HashMap<>();
 
     private final GroupLogs logs;
@@ -90,7 +93,11 @@ final class LessonAssertion {
                 now.nodes().values().stream().map(ClusterSnapshot.Seen::entries).toList());
     }
 
-    /** @throws IllegalArgumentException if the sentence has none of the forms */
+    /**
+     * Returns whether the assertion holds for the group in the given cluster snapshot.
+     *
+     * @throws IllegalArgumentException if the sentence is not a supported assertion
+     */
     static boolean isTrue(String sentence, ClusterSnapshot now, int groupId) {
         for (Map.Entry<String, BiPredicate<LessonAssertion, Matcher>> form : FORMS.entrySet()) {
             Matcher words = Pattern.compile(form.getKey()).matcher(sentence);
@@ -105,7 +112,7 @@ final class LessonAssertion {
         return Arrays.stream(nodes.split(",")).map(replicas::get).allMatch(each -> each != null && isSo.test(each));
     }
 
-    /** Another node leads, and has committed an entry of its own term. */
+    /** Returns whether another node is now the leader and has committed an entry in its own term. */
     private boolean isReplaced(String node) {
         String name = Voice.leader(replicas);
         Replica leader = replicas.get(name);
@@ -131,7 +138,10 @@ final class LessonAssertion {
         return replicas.values().stream().filter(each -> holds(each, text)).count();
     }
 
-    /** The newest write of the lessons' key in this log is that one; earlier lessons may have written the same. */
+    /**
+     * Returns whether the most recent write to the lesson key in the replica's log matches {@code text}. Older writes
+     * are ignored, because an earlier lesson may have written the same value.
+     */
     private boolean holds(Replica replica, String text) {
         return LongStream.range(0, ENTRIES)
                 .mapToObj(back -> texts.of(replica, replica.lastIndex() - back))

@@ -7,24 +7,33 @@ import kvctl.protocol.FaultStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
 
-/** The cluster on which a lesson is given: real nodes by the commands of a shell, or simulated ones in a browser. */
+/**
+ * The cluster that a lesson runs on: either real nodes controlled through CLI commands, or simulated nodes in a
+ * browser.
+ */
 public interface LessonCluster extends AutoCloseable {
-    /** Several elections in slow motion fit into it. */
+    /** The timeout for a lesson's commands and waits, long enough for several elections in slow motion. */
     long PATIENCE_MS = 45_000;
 
-    /** How a command is run. */
+    /** Specifies how a lesson runs a command. */
     enum Manner {
-        /** Before the audience; Ctrl-C ends it. */
+        /** The command is shown to the students, and Ctrl-C cancels it. */
         SHOWN,
-        /** The same, by a client that does not know what the lesson's own one has seen. */
+        /**
+         * Like {@link #VISIBLE}, but run by a separate client that does not know what the lesson's own client has seen.
+         */
         BY_OTHER,
-        /** Behind the scenes: its error is not printed. */
+        /** The command is hidden from the students, and its error is not printed. */
         QUIET
     }
 
-    /** @param error null if the command had none */
+    /**
+     * The exit code, output and error of a command.
+     *
+     * @param error the error, or null if there was none
+     */
     record Ran(int code, String printed, UserException error) {
-        /** The first line of its error; null if it had none. */
+        /** Returns the first line of the error message, or null if there was no error. */
         String problem() {
             return error == null ? null : error.getMessage().split("\n")[0];
         }
@@ -32,27 +41,40 @@ public interface LessonCluster extends AutoCloseable {
 
     Ran run(String command, Manner manner);
 
-    /** The newest map; null if no node tells. */
+    /** Returns the latest shard map, or null if no node provides one. */
     ShardMap map();
 
-    /** The replicas and their last entries, without faults. */
+    /**
+     * Returns the current state of the replicas and their most recent log entries. Active faults need not be included.
+     */
     ClusterSnapshot look();
 
     List<FaultStatus> faults();
 
-    /** The first thing that a healthy cluster has and this one lacks; null if there is none. */
+    /** Describes the first health check that the cluster fails, or returns null if the cluster is healthy. */
     String unhealthy();
 
-    /** Waits until that is so. @return false if it was not within the cluster's patience */
+    /**
+     * Waits until the condition holds.
+     *
+     * @return false if the wait timed out
+     */
     boolean await(BooleanSupplier isSo);
 
-    /** @throws UserException if one of these nodes is too old to tell what lessons ask */
+    /**
+     * Checks that the given nodes support the queries that lessons use.
+     *
+     * @throws UserException if one of the nodes runs a release that is too old
+     */
     default void requireRelease(List<Integer> nodeIds) {}
 
-    /** Ends the command that runs, unless it sets things right; any thread. */
+    /** Cancels the running command, unless it is part of the cleanup. May be called from any thread. */
     void cancel();
 
-    /** Runs what sets things right, also after {@link #cancel}; not if the cluster was shut down. Its errors are dropped. */
+    /**
+     * Runs the cleanup steps of a lesson, even after {@link #cancel}, and ignores their errors. Does nothing if the
+     * cluster has been shut down.
+     */
     void tidy(Runnable steps);
 
     @Override

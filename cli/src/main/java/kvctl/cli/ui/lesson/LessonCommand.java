@@ -15,6 +15,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/** The {@code lesson} command, which lists the lessons or runs one in the terminal. */
 @Command(
         name = "lesson",
         header = "Learn Raft on your cluster: guess what happens next, then watch it.",
@@ -45,7 +46,11 @@ public final class LessonCommand implements Callable<Integer> {
     @Option(names = "--auto", description = "Run to the end without asking or waiting.")
     private boolean auto;
 
-    /** @param commands run what a lesson shows */
+    /**
+     * Creates the {@code lesson} command.
+     *
+     * @param commands runs the commands of a lesson
+     */
     public LessonCommand(Shell shell, Runner commands) {
         this.shell = shell;
         this.commands = commands;
@@ -70,7 +75,8 @@ public final class LessonCommand implements Callable<Integer> {
                             + (isOfPrograms ? "--name demo" : "--program 'examples/programs/mistakes.py 3 {data}'"));
         }
         Lesson lesson = Lesson.named(lessons, name);
-        Runner own = commands.on(shell); // A check that runs in this shell already is none of the lesson's.
+        // Use a new runner, so that a check already running in this shell does not affect the lesson's commands.
+        Runner own = commands.on(shell);
         try (StopSignal stop = new StopSignal(shell)) {
             LessonView audience = new TerminalLessonView(shell, auto, stop::isAsked);
             String score = new LessonRunner(new ShellCluster(shell, own), lesson, audience, stop::isAsked).give();
@@ -78,7 +84,8 @@ public final class LessonCommand implements Callable<Integer> {
             if (code == 0 && score != null) {
                 shell.console().line("\n" + score);
             } else if (code != 0 && !shell.isRepl()) {
-                shell.uncancel(); // A script that keeps going does go on.
+                // Clear the cancellation, so that a script that continues after errors can run its next command.
+                shell.uncancel();
             }
             return code;
         }
@@ -88,7 +95,7 @@ public final class LessonCommand implements Callable<Integer> {
         return lessons.stream().map(Lesson::name);
     }
 
-    /** For completion. */
+    /** Supplies the lesson names for tab completion. */
     static final class Names implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {

@@ -7,20 +7,26 @@ import kvctl.cli.ui.lesson.LessonCluster.Manner;
 import kvctl.cluster.SlowMotion;
 import kvctl.protocol.FaultStatus;
 
-/** The work behind the scenes of a lesson: the speed of the cluster, and the way back to a sound state. */
+/**
+ * Handles the setup and cleanup of a lesson: controls the cluster's slow-motion factor and restores the cluster to a
+ * healthy state.
+ */
 final class LessonFixture {
-    /** Slow enough to follow an election, and quick enough to wait for one. */
+    /** The slow-motion factor for watching an election: slow enough to follow, but fast enough to wait for. */
     static final int WATCHING = 10;
 
     private final LessonCluster cluster;
 
-    /** The slow motion that the teacher has chosen, before the lesson or by a click during it. */
+    /** The slow-motion factor that the user chose, either before the lesson or in the web UI during it. */
     private int chosen = 1;
 
-    /** The slow motion that was last set or seen. */
+    /** The slow-motion factor that this fixture last set or observed. */
     private int known = 1;
 
-    /** What the lesson itself has broken: ids of faults, and names of nodes that don't answer. */
+    /**
+     * The ids of the faults that the lesson itself injected. {@code expectedDownNodes} likewise names the nodes that it
+     * made unresponsive.
+     */
     private List<String> ownFaults = List.of();
 
     private List<String> ownDown = List.of();
@@ -29,7 +35,7 @@ final class LessonFixture {
         this.cluster = cluster;
     }
 
-    /** Ids of the faults in force. Slow motion breaks nothing, and is not among them. */
+    /** Returns the ids of the active faults. Slow motion is excluded, because it does not break anything. */
     List<String> faults() {
         return cluster.faults().stream()
                 .map(FaultStatus::id)
@@ -38,20 +44,23 @@ final class LessonFixture {
                 .toList();
     }
 
-    /** The first thing that is broken, in a few words; null if nothing is. */
+    /** Briefly describes the first health problem or the active faults, or returns null if the cluster has neither. */
     String broken() {
         String unhealthy = cluster.unhealthy();
         int faults = unhealthy == null ? faults().size() : 0;
         return faults > 0 ? Words.count(faults, "fault") + " in force" : unhealthy;
     }
 
-    /** Takes all that is broken now for the lesson's own work. */
+    /** Records all current faults and unresponsive nodes as caused by the lesson itself. */
     void remember() {
         ownFaults = faults();
         ownDown = down();
     }
 
-    /** Undoes what somebody else has broken since {@link #remember}: the next step would wait for it in vain. */
+    /**
+     * Heals the faults and restores the nodes that someone else has broken since {@link #recordExpectedFailures}.
+     * Otherwise the next step could wait for a state that never occurs.
+     */
     void undoClicks(LessonView audience) {
         for (String id : faults()) {
             if (!ownFaults.contains(id)) {
@@ -63,7 +72,8 @@ final class LessonFixture {
         for (String node : down()) {
             if (!ownDown.contains(node)) {
                 audience.awaits(node + " is back, which the lesson needs");
-                cluster.run("resume " + node, Manner.QUIET); // It is paused or killed: one of the two helps.
+                // The node is either paused or killed, so try both resume and start.
+                cluster.run("resume " + node, Manner.QUIET);
                 cluster.run("start " + node, Manner.QUIET);
                 audience.awaits(null);
             }
@@ -78,7 +88,7 @@ final class LessonFixture {
                 .toList();
     }
 
-    /** Sets all right, and keeps the teacher's slow motion. */
+    /** Removes all faults and brings all nodes back, but preserves the user's slow-motion factor. */
     void mend() {
         notice();
         require("mend");
@@ -86,7 +96,7 @@ final class LessonFixture {
         slow(chosen);
     }
 
-    /** The teacher's speed, as far as a lesson can wait for it. */
+    /** Returns the user's slow-motion factor, capped so that the lesson's waits do not time out. */
     int usual() {
         notice();
         return Math.min(chosen, WATCHING);
@@ -106,7 +116,7 @@ final class LessonFixture {
         known = factor;
     }
 
-    /** Runs a command that nobody sees, and throws its error. */
+    /** Runs a command without showing it to the students, and throws its error if it fails. */
     void require(String command) {
         LessonCluster.Ran ran = cluster.run(command, Manner.QUIET);
         if (ran.error() != null) {
@@ -114,7 +124,10 @@ final class LessonFixture {
         }
     }
 
-    /** Undoes the lesson, as far as that is possible. */
+    /**
+     * Repairs the cluster, runs the lesson's cleanup commands and restores the user's slow-motion factor, on a
+     * best-effort basis.
+     */
     void tidy(List<String> undo) {
         cluster.tidy(() -> {
             notice();

@@ -12,14 +12,17 @@ import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.LoggedMessage.Fate;
 import kvctl.node.external.ProgramDiagnostic;
 
-/** Messages as a sequence diagram for a terminal: a line for each, with its arrow between the columns of sender and receiver. */
+/**
+ * Renders messages as a sequence diagram for a terminal. Each message is one line, with an arrow from the sender's
+ * column to the receiver's.
+ */
 final class MessageDrawing {
     private static final int TIME_WIDTH = 12;
     private static final String GAP = "  ";
     private static final int NAME_MOST = 10;
     private static final int TEXT_LEAST = 20;
 
-    /** Lines after which the names are repeated, so that they are on every screen. */
+    /** The number of lines after which the column header is repeated, so that it is visible on every screen. */
     private static final int HEAD_EVERY = 20;
 
     private final Console console;
@@ -32,7 +35,11 @@ final class MessageDrawing {
     private long shownMs = -1;
     private String shownTime;
 
-    /** @param hasServices false: their column is added when a message needs it */
+    /**
+     * Creates a diagram with a column for the clients and one for each node.
+     *
+     * @param hasServices whether to add the services column now; otherwise it is added when a message first needs it
+     */
     MessageDrawing(Console console, List<String> nodes, boolean hasServices) {
         this.console = console;
         this.nodes = nodes;
@@ -92,7 +99,11 @@ final class MessageDrawing {
         return lines;
     }
 
-    /** From the left one of the two columns to the right one. @param distance below 0: the message goes to the left */
+    /**
+     * Returns the arrow for a message, as the text from the leftmost of its two columns to the rightmost.
+     *
+     * @param distance the receiver's column minus the sender's; negative if the arrow points left
+     */
     private static String arrow(LoggedMessage message, int distance) {
         boolean isHeld = message.fate() == Fate.HELD;
         String tip = MessageText.isLost(message) ? "x" : distance > 0 ? ">" : "<";
@@ -100,7 +111,10 @@ final class MessageDrawing {
         return distance == 0 ? "o" + tip : distance > 0 ? "o" + shaft + tip + "|" : "|" + tip + shaft + "o";
     }
 
-    /** In full, however long: it is what the reader looks for. */
+    /**
+     * Renders a marker (a warning or a node state change). The text is wrapped instead of truncated, because markers
+     * are what the reader is looking for.
+     */
     List<String> draw(Mark mark) {
         List<String> lines = new ArrayList<>();
         String sign = mark.isWrong() ? "!! " : "-- ";

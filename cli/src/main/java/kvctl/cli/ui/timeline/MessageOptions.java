@@ -6,7 +6,7 @@ import kvctl.cli.core.monitor.MessageFilter;
 import kvctl.text.UserException;
 import picocli.CommandLine.Option;
 
-/** The options of {@code timeline} that are about the messages of programs. */
+/** The options of {@code timeline} that select messages exchanged by external programs. */
 final class MessageOptions {
     @Option(names = "--messages", description = "Show the messages of a cluster of programs, as a sequence diagram.")
     boolean isWanted;
@@ -27,7 +27,12 @@ final class MessageOptions {
             description = "Only messages up to this time of day, such as 14:03:07.215.")
     String until;
 
-    /** @throws UserException if they don't go together */
+    /**
+     * Validates the combination of options.
+     *
+     * @throws UserException if a filter is given without {@code --messages}, or {@code --until} is combined with
+     *     {@code --follow}
+     */
     void check(boolean follows) {
         String given = lanes != null ? "--node" : types != null ? "--type" : until != null ? "--until" : null;
         if (given != null && !isWanted) {
@@ -38,7 +43,11 @@ final class MessageOptions {
         }
     }
 
-    /** @throws UserException if a node is unknown */
+    /**
+     * Builds the message filter for {@code --node} and {@code --type}.
+     *
+     * @throws UserException if a node is unknown
+     */
     MessageFilter filter(List<String> nodes) {
         Set<String> chosen = lanes == null ? Set.of() : Set.copyOf(lanes);
         for (String lane : chosen) {

@@ -21,7 +21,10 @@ import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.ProgramDiagnostic;
 import kvctl.text.UserException;
 
-/** One run of {@code timeline --messages}. It reads files and asks no node. */
+/**
+ * Executes one invocation of {@code timeline --messages}. It only reads the cluster's files and does not contact any
+ * node.
+ */
 final class MessageTimeline {
     private static final long STEP_MS = 200;
 
@@ -38,7 +41,11 @@ final class MessageTimeline {
     private boolean hasFound;
     private boolean hasServices;
 
-    /** @param sinceMs how far back from now; null: as far as the log goes */
+    /**
+     * Opens the message log of the selected cluster.
+     *
+     * @param sinceMs how far back from now to start, or null to start at the beginning of the log
+     */
     MessageTimeline(Shell shell, MessageOptions options, Long sinceMs, boolean follows) {
         ClusterDir dir = Target.find(shell.console().env(), shell.settings()).dir();
         if (!ProgramHostDir.isIn(dir)) {
@@ -59,7 +66,11 @@ final class MessageTimeline {
         this.follows = follows;
     }
 
-    /** @param count of the past messages, from the end; null: all */
+    /**
+     * Prints the matching messages and, with {@code --follow}, keeps printing new ones.
+     *
+     * @param count how many of the most recent messages to print, or null for all
+     */
     void show(Integer count) {
         place = files.at(fromUs);
         if (count != null) {
@@ -73,7 +84,7 @@ final class MessageTimeline {
         }
     }
 
-    /** Moves the beginning to the first of the last messages. */
+    /** Advances the start position so that only the last {@code count} matching messages remain. */
     private void keepLast(int count) {
         MessageFilter ofServices = new MessageFilter(filter.nodes(), Set.of(MessageFilter.SERVICES), Set.of());
         int[] left = {count};
@@ -116,7 +127,8 @@ final class MessageTimeline {
     private void tell(Consumer<LoggedMessage> messages, Consumer<Mark> marks) {
         ArrayDeque<Mark> waiting = new ArrayDeque<>();
         while (true) {
-            // The stage writes its messages a little later than a mark is made, which must not overtake them.
+            // The program host logs messages with a short delay. Hold back recent markers, so that they are not printed
+            // ahead of earlier messages.
             long settledUs = follows ? (System.currentTimeMillis() - STEP_MS) * 1000 : untilUs;
             history.marks().stream()
                     .filter(mark -> mark.atUs() >= fromUs && known.add(mark))
@@ -129,7 +141,7 @@ final class MessageTimeline {
             });
             release(waiting, settledUs, marks);
             shell.console().flush();
-            if (!follows && !shell.isCancelled()) { // The pause ends a command that is cancelled.
+            if (!follows && !shell.isCancelled()) { // If the command was cancelled, the pause below aborts it.
                 break;
             }
             shell.pause(STEP_MS);

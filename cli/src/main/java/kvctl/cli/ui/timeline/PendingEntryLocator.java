@@ -10,11 +10,15 @@ import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Way;
 
-/** Where the entry of a write stands that got no answer. */
+/** Determines the replication status of the log entry of a write that received no response. */
 final class PendingEntryLocator {
     private PendingEntryLocator() {}
 
-    /** In a sentence. @param looks at all nodes, now */
+    /**
+     * Describes in one sentence which nodes have the entry, and whether it is committed or will be overwritten.
+     *
+     * @param pollResults the current state of all nodes
+     */
     static String text(ShardMap.Group group, Way way, Map<ShardMap.Node, NodePollResult> looks) {
         GroupLogs logs = LogCommand.logs(group, looks);
         List<String> holders = new ArrayList<>();

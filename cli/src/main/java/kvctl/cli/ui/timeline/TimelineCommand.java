@@ -27,6 +27,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/** The {@code timeline} command, which merges the recent events of all nodes into one chronological list. */
 @Command(
         name = "timeline",
         header = "Show what happened: elections, votes, leaders, faults, killed and paused nodes.",
@@ -51,13 +52,17 @@ public final class TimelineCommand implements Callable<Integer> {
 
     private final Shell shell;
 
-    /** The last event that each node has told, by its id. */
+    /** The sequence number of the last event received from each node, by node id. */
     private final Map<Integer, Long> known = new HashMap<>();
 
-    /** When a command last did something to each node, as far as it has been told, by its id. */
+    /**
+     * The time of the last process state change (such as a kill or pause) already collected for each node, by node id.
+     */
     private final Map<Integer, Long> done = new HashMap<>();
 
-    /** Why nodes tell nothing, as it was said last. */
+    /**
+     * The most recently reported reason why a node provides no events, by node id. Used to avoid repeating the notice.
+     */
     private final Map<Integer, String> problems = new HashMap<>();
 
     @Parameters(
@@ -155,7 +160,11 @@ public final class TimelineCommand implements Callable<Integer> {
         }
     }
 
-    /** @param most events of the past, unless the user says how many */
+    /**
+     * Passes past events to {@code out} and, with {@code --follow}, keeps polling for new ones.
+     *
+     * @param defaultCount the maximum number of past events if the user did not give {@code -n}
+     */
     private void tell(ShardMap map, List<ShardMap.Group> groups, int most, Consumer<List<Happened>> out) {
         long fromMs = sinceMs == null ? 0 : System.currentTimeMillis() - sinceMs;
         List<Happened> past = news(map, groups).stream()
@@ -171,7 +180,7 @@ public final class TimelineCommand implements Callable<Integer> {
         }
     }
 
-    /** What the nodes have not told yet, in the order in which it happened. */
+    /** Returns the events that have not been fetched yet, in chronological order. */
     private List<Happened> news(ShardMap map, List<ShardMap.Group> groups) {
         List<Happened> news = new ArrayList<>();
         NodePollResult.all(shell.connection(), map, id -> known.getOrDefault(id, 0L), NodePollResult.QUICK_MS)
@@ -198,7 +207,10 @@ public final class TimelineCommand implements Callable<Integer> {
         return news;
     }
 
-    /** That it was killed or paused a node can't tell itself, but this machine knows who it did that to. */
+    /**
+     * Adds the node's process state changes from the local cluster directory. A node cannot report that it was killed
+     * or paused, but the command that did so recorded it on this machine.
+     */
     private void addDone(ShardMap.Node place, ClusterDir dir, List<Happened> news) {
         int id = place.nodeId();
         long told = done.getOrDefault(id, 0L);
@@ -211,7 +223,7 @@ public final class TimelineCommand implements Callable<Integer> {
         }
     }
 
-    /** Says once why a node tells nothing. */
+    /** Prints why a node provides no events, unless the same reason was printed last time. */
     private void noteProblem(ShardMap.Node place, NodePollResult look) {
         String problem = look.older()
                 ? " runs an older release, which does not remember events."

@@ -17,13 +17,16 @@ import kvctl.protocol.NodeSight.Event;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Bytes;
 
-/** What has happened, for a terminal: a column for each node, or where that has no room a line with the node's name. */
+/**
+ * Renders cluster events for a terminal, with one column per node. If the terminal is too narrow for columns, each line
+ * names its node instead.
+ */
 final class TimelineDrawing {
     private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("HH:mm:ss.SSS");
     private static final int TIME_WIDTH = 12;
     private static final int GAP = 2;
 
-    /** Of a column, in characters. */
+    /** The minimum width of a node's column, in characters. */
     private static final int NARROWEST = 18;
 
     private static final int WIDEST = 38;
@@ -40,7 +43,11 @@ final class TimelineDrawing {
     private LocalDate day = LocalDate.now();
     private boolean begun;
 
-    /** @param groups whose events are drawn; their nodes have the columns */
+    /**
+     * Creates a renderer whose layout fits the terminal width.
+     *
+     * @param groups the groups whose events are shown; each of their nodes gets a column
+     */
     TimelineDrawing(Console console, ShardMap map, List<ShardMap.Group> groups) {
         this.console = console;
         this.map = map;
@@ -58,7 +65,7 @@ final class TimelineDrawing {
                 : names.stream().mapToInt(String::length).max().orElse(0);
     }
 
-    /** The lines for what has happened since the last call. */
+    /** Renders the next batch of events as lines of text. The column header precedes the very first event. */
     List<String> draw(List<Happened> news) {
         List<String> lines = new ArrayList<>();
         for (Happened each : news) {
@@ -85,7 +92,8 @@ final class TimelineDrawing {
     private List<String> lines(Happened each, String time) {
         Event event = each.event();
         String text = Bytes.shown(Bytes.of(EventText.of(map, event)), false);
-        if (EventText.isOfFault(event) || EventText.isRemark(event)) { // Both name their nodes themselves.
+        if (EventText.isOfFault(event) || EventText.isRemark(event)) {
+            // The text of a fault or a program warning already names its nodes.
             Color ink = EventText.isRemark(event) ? Color.RED : Color.YELLOW;
             return List.of(time + " ".repeat(GAP) + console.paint(ink, text));
         }

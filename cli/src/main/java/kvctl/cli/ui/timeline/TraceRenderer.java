@@ -8,9 +8,9 @@ import kvctl.cli.core.output.Console;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Way;
 
-/** How long each step of a request took, for a terminal. */
+/** Renders a request trace for a terminal, showing how long each step took. */
 final class TraceRenderer {
-    /** What the node did not account for. */
+    /** The label for the part of the latency that the node's trace does not account for. */
     static final String TRAVEL = "network and client";
 
     private static final int BAR_MOST = 40;
@@ -19,11 +19,11 @@ final class TraceRenderer {
     private final ShardMap map;
 
     /**
-     * The time of one step.
+     * The duration of one step of a request.
      *
-     * @param nodeId who did it
-     * @param us microseconds since the step before; if it is late, since the answer
-     * @param late the answer did not wait for it
+     * @param nodeId the node that performed the step
+     * @param durationUs microseconds since the previous step or, for a step after the response, since the response
+     * @param isAfterResponse whether the step happened after the response was sent
      */
     record Span(String kind, int nodeId, long us, boolean late) {
         double ms() {
@@ -37,13 +37,15 @@ final class TraceRenderer {
     }
 
     /**
-     * Those that are not late add up to the whole: what the node does not account for is the way to it and back.
+     * Converts a trace to spans. The spans up to the response add up to the total latency; time that the node does not
+     * account for is attributed to the network and the client.
      *
-     * @param nodeId who has told the way
-     * @param wholeUs as who asked has measured it; negative: no answer came
+     * @param nodeId the node that reported the trace
+     * @param totalUs the latency measured by the client, or a negative value if no response arrived
      */
     static List<Span> spans(Way way, int nodeId, long wholeUs) {
-        long mostUs = wholeUs < 0 ? Long.MAX_VALUE : wholeUs; // It may have come before the node looked at its clock.
+        // Cap the steps at the total: the client may have received the response before the node read its clock.
+        long mostUs = wholeUs < 0 ? Long.MAX_VALUE : wholeUs;
         long atUs = 0;
         boolean answered = false;
         List<Span> spans = new ArrayList<>();
@@ -108,7 +110,7 @@ final class TraceRenderer {
             case "read" -> "reads the value";
             case "answered" -> "answers";
             case "steps-down" -> "steps down";
-            default -> kind; // Of a later release.
+            default -> kind; // A step kind added in a later release.
         };
     }
 }
