@@ -13,9 +13,12 @@ import org.teavm.jso.JSExport;
 import org.teavm.jso.JSFunctor;
 import org.teavm.jso.JSObject;
 
-/** The functions that {@code virtual.js} calls. They tell the page the same events as the server of {@code kvctl ui} does. */
+/**
+ * The JavaScript entry points of the in-browser simulation, called by the simulation's {@code server.js}. They emit the
+ * same events to the web UI as the server of {@code kvctl ui} does.
+ */
 public final class BrowserMain {
-    /** As at the prompt. */
+    /** The timeout of a command, the same as in the REPL. */
     private static final long REQUEST_MS = 2_000;
 
     private static final long LOOK_MS = 40;
@@ -24,7 +27,7 @@ public final class BrowserMain {
     private static Playback playback;
     private static PageLessons lessons;
 
-    /** A function of the page's script. */
+    /** A JavaScript callback that receives an event name and its JSON payload. */
     @JSFunctor
     public interface Listener extends JSObject {
         void hear(String kind, String json);
@@ -33,10 +36,10 @@ public final class BrowserMain {
     private BrowserMain() {}
 
     /**
-     * Begins a run.
+     * Starts a simulation with the given seed.
      *
-     * @param orders as {@link #orders} gave them
-     * @param lessonsText the file {@code lessons.txt}
+     * @param orders recorded commands to replay, in the format returned by {@link #orders}
+     * @param lessonsText the contents of {@code lessons.txt}
      */
     @JSExport
     public static void begin(int seed, String orders, String lessonsText, Listener listener) {
@@ -55,7 +58,7 @@ public final class BrowserMain {
         show();
     }
 
-    /** Lets a tenth of a second pass. */
+    /** Advances the simulation by one tick (100 ms) and publishes the new state. */
     @JSExport
     public static void tick() {
         playback.tick();
@@ -71,13 +74,13 @@ public final class BrowserMain {
         page.hear("moment", SnapshotJson.moment(group.look(), group.nowMs(), text -> true));
     }
 
-    /** Repeats the run up to that tick, and goes on from there. */
+    /** Rewinds the simulation by replaying it up to the given tick. It then continues from that tick. */
     @JSExport
     public static void goBackTo(int tick) {
         playback.goBackTo(tick);
     }
 
-    /** Runs a command; the listener hears its answer. */
+    /** Starts a command, and passes its result to the listener when it completes. */
     @JSExport
     public static void run(String line, Listener answered) {
         playback.order(line, REQUEST_MS, ran -> answered.hear("answer", json(ran)));
@@ -92,13 +95,13 @@ public final class BrowserMain {
                 .toString();
     }
 
-    /** See {@link PageLessons#obey}, which may wait. */
+    /** Passes a lesson request to {@link PageLessons#obey} on a new thread, because that call may block. */
     @JSExport
     public static void lesson(String line) {
         new Thread(() -> lessons.obey(line)).start();
     }
 
-    /** All commands of the run, a line for each: tick, time limit in ms, command. */
+    /** Returns all recorded commands, one per line, in the format {@code TICK TIMEOUT_MS COMMAND}. */
     @JSExport
     public static String orders() {
         StringBuilder text = new StringBuilder();
@@ -109,7 +112,10 @@ public final class BrowserMain {
         return text.toString();
     }
 
-    /** The hash of the simulator's run of a seed, which is the same in Java if the same code runs here. */
+    /**
+     * Runs the simulator with a seed and returns the trace hash. Tests compare it with the hash on the JVM to verify
+     * that the JavaScript build behaves identically.
+     */
     @JSExport
     public static String hashOfSeed(int seed, int nodes) {
         return Long.toString(SeedRun.run(seed, nodes).traceHash());

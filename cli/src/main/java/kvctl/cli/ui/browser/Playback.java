@@ -8,8 +8,8 @@ import kvctl.cli.ui.lesson.LessonCluster.Ran;
 import kvctl.text.ExitCode;
 
 /**
- * A run of a {@link VirtualGroup} that can be repeated: its seed and the commands with their ticks decide all that happens. So a
- * link can hold a moment, and the past is exact.
+ * A deterministic, replayable run of a {@link VirtualGroup}. The seed and the recorded commands with their ticks
+ * determine everything that happens, so a URL can encode any point of the run and rewinding is exact.
  */
 final class Playback {
     private final long seed;
@@ -18,15 +18,19 @@ final class Playback {
     private VirtualGroup group;
     private VirtualCommands commands;
 
-    /** So many of the orders were begun. */
+    /** The number of recorded commands that have been started. */
     private int begun;
 
-    /** A command, and when it is given. */
+    /** A command line together with its timeout and the tick at which it is issued. */
     record Order(int tick, long limitMs, String line) {}
 
     private record Waiting(Pending pending, Consumer<Ran> told) {}
 
-    /** @param orders in the order of their ticks; each is given when its time comes */
+    /**
+     * Creates a simulation that replays the given commands.
+     *
+     * @param commandLog the commands in tick order; each is issued when its tick is reached
+     */
     Playback(long seed, List<Order> orders) {
         this.seed = seed;
         this.orders = new ArrayList<>(orders);
@@ -41,12 +45,15 @@ final class Playback {
         return commands;
     }
 
-    /** Those that were given, and those that are still to come. */
+    /** Returns all recorded commands, including those that have not been replayed yet. */
     List<Order> orders() {
         return orders;
     }
 
-    /** Gives a command now. The future that was recorded from here on does not happen any more. */
+    /**
+     * Records and starts a command at the current tick, discarding any recorded commands that have not been replayed
+     * yet.
+     */
     void order(String line, long limitMs, Consumer<Ran> told) {
         while (orders.size() > begun) {
             orders.remove(orders.size() - 1);
@@ -65,14 +72,15 @@ final class Playback {
         }
     }
 
-    /** Repeats the run up to an earlier tick. */
+    /** Rewinds to an earlier tick by replaying the run from the start. Pending commands fail as interrupted. */
     void goBackTo(int tick) {
         Ran unfinished = VirtualClient.failed(ExitCode.INTERRUPTED, "Time went back before the command had ended.");
         List.copyOf(waiting).forEach(each -> each.told().accept(unfinished));
         startOver();
         while (group.ticks() < tick) {
             tick();
-            group.look(); // A node that is down is shown as it was last seen.
+            // Capture the state on every tick, because a node that is down is shown with its last known state.
+            group.look();
         }
         group.takeNews();
     }

@@ -18,8 +18,9 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * Reads and writes the keys of a {@link VirtualGroup}. An entry holds a number, by which the simulator's checks know it, and a
- * node's own {@link WriteCommand}. There are no sessions, so a write whose outcome is unknown is not sent again.
+ * A key-value client for a {@link VirtualGroup}. Each log entry that it writes holds a unique number, by which the
+ * simulator's invariant checks identify the entry, followed by the same {@link WriteCommand} that real nodes use. There
+ * are no client sessions, so a write with an unknown outcome is not retried.
  */
 final class VirtualClient {
     static final Ran DONE = new Ran(0, "", null);
@@ -29,9 +30,13 @@ final class VirtualClient {
     private final VirtualGroup group;
     private long writes;
 
-    /** A command that takes time. */
+    /** A command that may take several ticks to complete. */
     interface Pending {
-        /** Goes on with it, once a tick. @return null while it has not ended */
+        /**
+         * Advances the command. Called once per tick.
+         *
+         * @return the result, or null if the command has not completed yet
+         */
         Ran poll();
     }
 
@@ -52,7 +57,12 @@ final class VirtualClient {
                 .write();
     }
 
-    /** @param byLeader it is acknowledged when the leader alone has it */
+    /**
+     * Starts a put, append or delete.
+     *
+     * @param leaderAckOnly whether the write is acknowledged as soon as the leader has it, without waiting for a
+     *     majority
+     */
     Pending write(Op op, String key, String value, boolean byLeader, long limitMs) {
         byte[] write = WriteCommand.encode(Request.Write.of(op, TAG, Bytes.of(key), 0, Bytes.of(value)), 0);
         byte[] command = ByteBuffer.allocate(Long.BYTES + write.length)
@@ -74,7 +84,11 @@ final class VirtualClient {
         };
     }
 
-    /** A linearizable read. @param fromId of the node that answers; 0: the leader */
+    /**
+     * Starts a linearizable read.
+     *
+     * @param targetNodeId the node that serves the read, or 0 for the leader
+     */
     Pending get(String key, int fromId, long limitMs) {
         return new Call("get '" + key + "'", fromId, limitMs, node -> value(node, key)) {
             @Override
@@ -84,7 +98,7 @@ final class VirtualClient {
         };
     }
 
-    /** The value of a key in what a node has applied. */
+    /** Reads the value of a key from the log entries that a node has applied, without contacting other nodes. */
     Ran value(SimNode node, String key) {
         if (!node.runs()) {
             return failed(ExitCode.UNREACHABLE, "n" + node.nodeId() + " does not respond.");
@@ -101,7 +115,7 @@ final class VirtualClient {
         return value == null ? failed(ExitCode.NOT_FOUND, "Key '" + key + "' not found.") : new Ran(0, value, null);
     }
 
-    /** One request: it goes to each new leader until it is answered, or may have taken effect. */
+    /** A single request. It is retried on each new leader until it succeeds, times out or may have taken effect. */
     private abstract class Call implements Pending {
         private final String what;
         private final int fromId;
@@ -110,7 +124,7 @@ final class VirtualClient {
         private int askedId;
         private Ran ended;
 
-        /** A write is in a log, or on its way there. */
+        /** True if the write may have reached a log, in which case it must not be retried. */
         boolean isExposed;
 
         Call(String what, int fromId, long limitMs, Function<SimNode, Ran> answer) {

@@ -25,7 +25,10 @@ import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/** The commands of the page and of its lessons, done to a {@link VirtualGroup}. They are spelled as in a shell, with fewer options. */
+/**
+ * Interprets the commands of the web UI and its lessons against a {@link VirtualGroup}. The syntax is that of the CLI,
+ * with fewer options.
+ */
 final class VirtualCommands {
     private static final List<String> VERBS = List.of(
             "put",
@@ -50,7 +53,10 @@ final class VirtualCommands {
     private static final Map<String, Integer> WORDS_MOST =
             Map.of("get", 1, "cut", 1, "delay", 2, "slow", 1, "transfer", 2, "mend", 0);
 
-    /** A line stays in the link, and its value is read for each moment. */
+    /**
+     * Limits the length of a command, because commands are stored in the shareable URL and written values are decoded
+     * on every tick.
+     */
     private static final int LETTERS_MOST = 1_000;
 
     private final VirtualGroup group;
@@ -64,14 +70,19 @@ final class VirtualCommands {
         this.all = group.map().group(GROUP).nodeIds();
     }
 
-    /** Its verb and its options are among those that there are here. */
+    /** Returns whether the simulation supports the command and all of its options. */
     static boolean knows(String line) {
         List<String> words = Arrays.asList(line.split(" "));
         return VERBS.contains(words.get(0))
                 && words.stream().allMatch(word -> !word.startsWith("--") || OPTIONS.contains(word));
     }
 
-    /** Begins a command. @param limitMs on the watcher's clock, unless the line has a --timeout */
+    /**
+     * Parses and starts a command.
+     *
+     * @param timeoutMs the timeout in UI time, which slow motion does not stretch; a {@code --timeout} option overrides
+     *     it
+     */
     Pending begin(String line, long limitMs) {
         try {
             if (line.length() > LETTERS_MOST) {
@@ -139,11 +150,11 @@ final class VirtualCommands {
                     node.execute(turn -> turn.campaign(GROUP, node.nowMs()));
                 }
             }
-            default -> {} // The picture shows the logs.
+            default -> {} // The log command does nothing, because the visualization already shows the logs.
         }
     }
 
-    // --- keys ---
+    // --- Key-value commands ---
 
     private Pending write(String verb, List<String> words, long limitMs) {
         boolean byLeader = isChosen(words, "--ack", "leader", "quorum");
@@ -170,9 +181,12 @@ final class VirtualCommands {
         return client.get(key, from == null ? 0 : node(from), limitMs);
     }
 
-    // --- nodes ---
+    // --- Node commands ---
 
-    /** See {@link kvctl.cli.ui.lesson.LessonCluster#unhealthy}. */
+    /**
+     * Returns a description of the problem unless all nodes follow one leader, in which case it returns null. See
+     * {@link kvctl.cli.ui.lesson.LessonCluster#unhealthy}.
+     */
     String unhealthy() {
         ClusterSnapshot now = group.look();
         boolean isWhole = now.quorum(now.map().group(GROUP)).together() == all.size() && now.leader(GROUP) != 0;
@@ -198,7 +212,7 @@ final class VirtualCommands {
         nodeIds.stream().filter(id -> group.state(id).equals(from)).forEach(id -> group.become(id, to));
     }
 
-    // --- faults ---
+    // --- Fault commands ---
 
     private void inject(String text, List<Fault> rules) {
         if (group.faults().size() >= Limits.FAULTS_MAX) {
@@ -207,7 +221,7 @@ final class VirtualCommands {
         group.inject("f" + ++faults, text, rules);
     }
 
-    /** @param ids none: all */
+    /** Removes the faults with the given ids, or all faults if the list is empty. */
     private void heal(List<String> ids) {
         List<String> known = group.faults().stream().map(FaultStatus::id).toList();
         for (String id : ids) {
@@ -248,7 +262,7 @@ final class VirtualCommands {
         return rules.stream().distinct().toList();
     }
 
-    // --- words ---
+    // --- Argument parsing ---
 
     private List<Integer> nodes(List<String> words) {
         word(words, 0, "a node such as n1");
@@ -277,7 +291,11 @@ final class VirtualCommands {
         return nodeIds.stream().map(group.map()::nodeName).collect(Collectors.joining(","));
     }
 
-    /** Takes an option and its value out of the words. @return null if it is not there */
+    /**
+     * Removes an option and its value from the arguments.
+     *
+     * @return the value, or null if the option is absent
+     */
     private static String option(List<String> words, String name) {
         int at = words.indexOf(name);
         if (at < 0) {
@@ -289,7 +307,10 @@ final class VirtualCommands {
         return value;
     }
 
-    /** Takes an option out of the words that has the one value or the usual one. */
+    /**
+     * Removes an option with two allowed values from the arguments, and returns whether it was set to the non-default
+     * value.
+     */
     private static boolean isChosen(List<String> words, String name, String value, String usual) {
         String given = option(words, name);
         if (given != null && !given.equals(value) && !given.equals(usual)) {
@@ -298,7 +319,12 @@ final class VirtualCommands {
         return value.equals(given);
     }
 
-    /** What a shell would obey must not be passed over here. @return the words */
+    /**
+     * Rejects leftover options and surplus arguments. The real CLI would act on them, so the simulation must not
+     * silently ignore them.
+     *
+     * @return {@code args}, unchanged
+     */
     private static List<String> refuseRest(String verb, List<String> words) {
         for (int i = 0; i < words.size(); i++) {
             if (words.get(i).startsWith("--") || i >= WORDS_MOST.getOrDefault(verb, words.size())) {

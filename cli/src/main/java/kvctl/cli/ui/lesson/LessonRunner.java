@@ -13,7 +13,10 @@ import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/** Gives one lesson: says, asks, lets it happen on the cluster, and tells why. */
+/**
+ * Runs one lesson. For each step it shows the text, asks the question, performs the actions on the cluster and explains
+ * the outcome.
+ */
 public final class LessonRunner {
     static final String WRONG = "Not quite.";
 
@@ -30,7 +33,11 @@ public final class LessonRunner {
     private int asked;
     private int right;
 
-    /** @param isStopped somebody wants the lesson to end */
+    /**
+     * Creates a runner for one lesson.
+     *
+     * @param isStopped returns true once the user has asked to stop the lesson
+     */
     public LessonRunner(LessonCluster cluster, Lesson lesson, LessonView audience, BooleanSupplier isStopped) {
         this.cluster = cluster;
         this.lesson = lesson;
@@ -40,10 +47,10 @@ public final class LessonRunner {
     }
 
     /**
-     * Gives the lesson as often as the teacher starts over, and leaves a sound cluster.
+     * Runs the lesson, repeating it whenever the user starts over, and leaves the cluster healthy.
      *
-     * @return how well the audience guessed, as a sentence; null if it did not guess
-     * @throws UserException if the cluster does not suit the lesson, or does not behave as it says
+     * @return a sentence with the number of correct guesses, or null if no guess was made
+     * @throws UserException if the cluster is unsuitable for the lesson or does not behave as the lesson expects
      */
     public String give() {
         Wish wish;
@@ -55,7 +62,10 @@ public final class LessonRunner {
         return asked == 0 ? null : right + " of " + asked + " right.";
     }
 
-    /** A lesson breaks a sound cluster: what is left of somebody's last experiment would give other answers. */
+    /**
+     * Makes sure that the cluster is healthy, repairing it if the user agrees, and returns whether the lesson can
+     * start. Faults left over from an earlier experiment would change the lesson's outcomes.
+     */
     private boolean isReady() {
         String broken = stage.broken();
         requireMoves();
@@ -170,7 +180,7 @@ public final class LessonRunner {
     private void direct(String direction) {
         switch (direction) {
             case "ready" -> {
-                if (stage.broken() != null) { // A node that was brought back may not follow yet.
+                if (stage.broken() != null) { // A node that was just brought back may not be following the leader yet.
                     stage.mend();
                 }
                 stage.require(cast.inCommand("transfer {group} {leader}"));
@@ -206,7 +216,11 @@ public final class LessonRunner {
         }
     }
 
-    /** Gives the name to the version in a write's JSON. @return the line that a terminal shows for that write */
+    /**
+     * Stores the version from a write's JSON output in the named lesson variable.
+     *
+     * @return the line that the write would print in a terminal, or an empty string if the output has no version
+     */
     private String keepVersion(String name, String json) {
         Matcher version = VERSION.matcher(json);
         if (!version.find()) {
@@ -216,7 +230,11 @@ public final class LessonRunner {
         return "ok  version " + version.group(1);
     }
 
-    /** @param what a sentence */
+    /**
+     * Creates the error for a cluster that did not behave as the lesson expects.
+     *
+     * @param detail a sentence that describes what happened
+     */
     private UserException unexpected(String what) {
         return new UserException(
                 ExitCode.EXPECTATION,

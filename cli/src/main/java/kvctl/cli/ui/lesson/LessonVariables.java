@@ -18,7 +18,10 @@ import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
-/** The names in a lesson, as they were when it began; the head of {@code lessons.txt} lists them. */
+/**
+ * The variables of a lesson, such as the leader's name. Most are bound when the lesson starts. The header of
+ * {@code lessons.txt} lists them all.
+ */
 final class LessonVariables {
     static final String KEY = "lesson";
 
@@ -26,7 +29,7 @@ final class LessonVariables {
     private static final Pattern NAME = Pattern.compile("\\{(\\w+)}");
     private static final List<String> NUMBERS = List.of("two", "three", "four", "five", "six", "seven");
 
-    /** Lists that are one word in a command. */
+    /** The list variables that expand to a single comma-separated argument in a command. */
     private static final Set<String> SIDES = Set.of("half", "rest", "minority");
 
     private final LessonCluster cluster;
@@ -34,7 +37,11 @@ final class LessonVariables {
     private final ShardMap.Group group;
     private final Map<String, List<String>> names = new HashMap<>();
 
-    /** @throws UserException if the group of the lessons' key is too small, or has no leader */
+    /**
+     * Binds the lesson variables from the current state of the cluster.
+     *
+     * @throws UserException if the group that stores the lesson key is too small or has no leader
+     */
     LessonVariables(LessonCluster cluster, LessonFixture stage) {
         this.cluster = cluster;
         this.stage = stage;
@@ -87,7 +94,7 @@ final class LessonVariables {
         names.put("minority", minority);
     }
 
-    /** From now on, the name stands for this value. */
+    /** Sets the value of a lesson variable. */
     void name(String name, String value) {
         names.put(name, List.of(value));
     }
@@ -100,7 +107,7 @@ final class LessonVariables {
         return group.groupId();
     }
 
-    /** With the names as people say them. */
+    /** Expands the variables in text meant for people, formatting lists like "n1, n2 and n3". */
     String inSentence(String text) {
         return replace(
                 text,
@@ -110,7 +117,7 @@ final class LessonVariables {
                                 + values.get(values.size() - 1));
     }
 
-    /** With the names as commands and claims take them. */
+    /** Expands the variables in a command or assertion, joining lists with spaces or commas. */
     String inCommand(String text) {
         return replace(text, (name, values) -> String.join(SIDES.contains(name) ? "," : " ", values));
     }
@@ -132,7 +139,7 @@ final class LessonVariables {
         };
     }
 
-    /** Null if none is elected in time. */
+    /** Waits until the group has a leader and returns its name, or null if none is elected in time. */
     private String leader() {
         String[] found = new String[1];
         cluster.await(() -> {

@@ -2,59 +2,89 @@ package kvctl.cli.ui.lesson;
 
 import java.util.List;
 
-/** The people to whom a lesson is given: at a terminal, or in front of the page. Texts may have line breaks that mean nothing. */
+/**
+ * Presents a lesson to the user and collects input, in a terminal or in the web UI. Line breaks in the texts passed to
+ * a view are not significant.
+ */
 public interface LessonView {
-    /** The teacher's wish after a step, or in place of a guess. */
+    /**
+     * The user's choice to continue, restart or quit the lesson, made after a step or instead of answering a question.
+     */
     enum Wish {
         GO_ON,
         AGAIN,
         END
     }
 
-    /** @param guess number of a choice, from 1; 0 if it is none of them; null if nobody guessed */
+    /**
+     * The user's reply to a question.
+     *
+     * @param guess the 1-based number of the selected choice, 0 if the input was not a choice, or null if the user did
+     *     not guess
+     */
     record Reply(Wish wish, Integer guess) {}
 
-    /** Asks before the cluster is set right. @param problem a sentence */
+    /**
+     * Asks the user for permission to repair the cluster before the lesson starts.
+     *
+     * @param problem a sentence that describes what is wrong with the cluster
+     */
     boolean agreesToMend(String problem);
 
-    /** @param groupId of the group that the lesson is about */
+    /**
+     * Signals the start of a lesson.
+     *
+     * @param groupId the id of the group that the lesson is about
+     */
     void begin(String title, int groupId);
 
-    /** @param number from 1 */
+    /**
+     * Signals the start of a step.
+     *
+     * @param number the 1-based number of the step
+     */
     void step(int number, int steps);
 
     void say(String text);
 
-    /** Waits for the guess. */
+    /** Shows a multiple-choice question and waits for the user's guess. */
     Reply ask(String question, List<String> choices);
 
-    /** A command begins. */
+    /** Shows a command that is about to run. */
     void runs(String command);
 
-    /** @param error the first line of it; null if the command had none */
+    /**
+     * Shows the result of the last command.
+     *
+     * @param error the first line of the error message, or null if there was no error
+     */
     void ran(String printed, String error);
 
     /**
-     * Tells the answer to the last question.
+     * Reveals the correct answer to the last question.
      *
-     * @param verdict on the guess; empty if there was none
+     * @param verdict the feedback on the user's guess, or empty if there was no guess
      */
     void answer(int number, String choice, String verdict);
 
-    /** Waits until the teacher has finished the step. */
+    /** Waits until the user has finished the current step, and returns what to do next. */
     Wish next();
 
-    /** The audience watches the picture, so elections are shown in slow motion. */
+    /** Returns whether this view shows the cluster visualization, in which case elections run in slow motion. */
     default boolean seesPicture() {
         return false;
     }
 
-    /** The lesson waits for the cluster. @param claim what the nodes are to confirm; null: they have */
+    /**
+     * Shows that the lesson is waiting for the cluster.
+     *
+     * @param condition the condition that the nodes must confirm, or null once they have confirmed it
+     */
     default void awaits(String claim) {}
 
-    /** Stops the picture until the next command, so that a passing state can be discussed. */
+    /** Freezes the visualization until the next command, so that a transient state can be discussed. */
     default void holdPicture() {}
 
-    /** Shows the shards in place of the group. */
+    /** Switches the visualization from the Raft group to the shards. */
     default void showShards() {}
 }

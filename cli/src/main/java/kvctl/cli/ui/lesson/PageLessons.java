@@ -6,7 +6,7 @@ import java.util.function.Supplier;
 import kvctl.cli.core.output.Json;
 import kvctl.text.UserException;
 
-/** Begins and ends the lessons of the page. One runs at a time, in a thread of its own. */
+/** Starts and stops lessons for the web UI. At most one lesson runs at a time, on a dedicated thread. */
 public final class PageLessons {
     private final List<Lesson> lessons;
     private final Supplier<LessonCluster> clusters;
@@ -16,8 +16,10 @@ public final class PageLessons {
     private record Running(WebLessonView audience, LessonCluster cluster, Thread thread) {}
 
     /**
-     * @param clusters opens the cluster for one lesson
-     * @param page gets the kind of an event, and its JSON
+     * Creates the controller and publishes the list of lessons to the web UI.
+     *
+     * @param clusterFactory opens the cluster for one run of a lesson
+     * @param eventSink receives the name and the JSON payload of each event for the web UI
      */
     public PageLessons(List<Lesson> lessons, Supplier<LessonCluster> clusters, BiConsumer<String, String> page) {
         this.lessons = lessons;
@@ -31,7 +33,11 @@ public final class PageLessons {
         page.accept("lessons", all.close(']').toString());
     }
 
-    /** Obeys {@code begin NAME}, {@code end}, or {@code TURN WORD} as {@link WebLessonView#reply} takes it; any thread. */
+    /**
+     * Handles a lesson request from the web UI and returns a JSON status. The request is {@code begin NAME},
+     * {@code end}, or a prompt number followed by the input for {@link WebLessonView#reply}. May be called from any
+     * thread.
+     */
     public String obey(String line) {
         String[] words = line.split(" ", 2);
         Running now = running;
@@ -73,7 +79,7 @@ public final class PageLessons {
         }
     }
 
-    /** Returns when the cluster is set right. */
+    /** Ends the running lesson, if any, and blocks until the cluster has been repaired. */
     public synchronized void end() {
         stop();
         page.accept("lesson", "null");
@@ -87,7 +93,7 @@ public final class PageLessons {
         running.cluster().cancel();
         try {
             if (running.thread().isAlive()) {
-                running.thread().join(); // Each of its commands has a time limit.
+                running.thread().join(); // The wait is bounded, because every command of a lesson has a timeout.
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

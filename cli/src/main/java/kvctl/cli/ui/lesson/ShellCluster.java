@@ -26,7 +26,7 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jline.utils.Signals;
 
-/** Real nodes in a lesson, by the commands of a shell. */
+/** A {@link LessonCluster} of real nodes, which it controls by running CLI commands in a shell. */
 public final class ShellCluster implements LessonCluster {
     private static final long STEP_MS = 100;
 
@@ -34,7 +34,11 @@ public final class ShellCluster implements LessonCluster {
     private final Runner commands;
     private boolean isTidying;
 
-    /** @param commands run in that shell, which is closed with this */
+    /**
+     * Wraps a shell, which is closed when this object is closed.
+     *
+     * @param commands runs commands in that shell
+     */
     public ShellCluster(Shell shell, Runner commands) {
         this.shell = shell;
         this.commands = commands;
@@ -52,12 +56,12 @@ public final class ShellCluster implements LessonCluster {
                 shell.errors().mute(false);
             }
         }
-        boolean hearsSignals = !shell.isRepl() && shell.console().isProcess(); // The prompt cancels by itself.
+        boolean hearsSignals = !shell.isRepl() && shell.console().isProcess(); // The REPL handles Ctrl-C itself.
         Object before = hearsSignals ? Signals.register("INT", shell::cancel) : null;
         try (Shell other = manner == Manner.BY_OTHER ? new Shell(shell.console(), shell.settings()) : null) {
             Ran ran = other == null ? into(shell, commands, command) : into(other, commands.on(other), command);
             if (ran.code() == ExitCode.INTERRUPTED.code()) {
-                shell.cancel(); // Some commands listen to the signal themselves.
+                shell.cancel(); // Some commands handle SIGINT themselves, so propagate the cancellation to the shell.
             }
             return ran;
         } finally {
@@ -72,7 +76,7 @@ public final class ShellCluster implements LessonCluster {
         ByteArrayOutputStream printed = new ByteArrayOutputStream();
         Console.Target before = console.redirect(new Console.Target(printed, console.outIsTty()));
         Position line = shell.position();
-        shell.at(null); // Errors that a lesson shows are not those of its script.
+        shell.at(null); // Do not attribute the errors of a lesson's commands to a line of the calling script.
         try {
             List<String> words = new ArrayList<>(List.of("-q"));
             words.addAll(List.of(Tokenizer.split(command).words()));
@@ -173,7 +177,8 @@ public final class ShellCluster implements LessonCluster {
                 steps.run();
             }
         } catch (KvException | UserException | Shell.Cancelled e) {
-            // The next lesson sets right what is left, and the reason why this one ended matters more.
+            // Ignored: the next lesson repairs whatever is left, and this error must not hide the reason why the lesson
+            // ended.
         } finally {
             tidying(false);
             if (isCancelled) {

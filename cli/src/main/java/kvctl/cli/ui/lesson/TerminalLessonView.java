@@ -12,7 +12,7 @@ import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.shell.Shell;
 
-/** A lesson in lines of text, with guesses that are typed or come from a pipe. */
+/** Presents a lesson as text in a terminal, and reads guesses from the keyboard or from a pipe. */
 final class TerminalLessonView implements LessonView {
     private static final long STEP_MS = 30;
     private static final String GO_ON = "Enter: next · b: repeat · a: start over · q: quit";
@@ -21,13 +21,20 @@ final class TerminalLessonView implements LessonView {
     private final Console console;
     private final BooleanSupplier isStopped;
 
-    /** The lines of this step, to be repeated. */
+    /** The lines printed during the current step, kept so that the user can repeat them. */
     private final List<String> said = new ArrayList<>();
 
-    /** Nobody is asked and nothing waits for anybody. */
+    /**
+     * True if the lesson runs without prompting or waiting for input, because of {@code --auto} or because the input
+     * has ended.
+     */
     private boolean isAlone;
 
-    /** @param isStopped somebody wants the lesson to end */
+    /**
+     * Creates a view on the shell's console.
+     *
+     * @param isStopped returns true once the user has asked to stop the lesson
+     */
     TerminalLessonView(Shell shell, boolean isAlone, BooleanSupplier isStopped) {
         this.shell = shell;
         this.console = shell.console();
@@ -35,7 +42,7 @@ final class TerminalLessonView implements LessonView {
         this.isStopped = isStopped;
     }
 
-    /** A pipe holds guesses only, so it is not asked. */
+    /** Asks for permission only on an interactive terminal, because piped input contains nothing but guesses. */
     @Override
     public boolean agreesToMend(String problem) {
         if (isAlone || !console.inIsTty()) {
@@ -78,7 +85,7 @@ final class TerminalLessonView implements LessonView {
         return new Reply(wish(typed), typed == null ? null : number(typed));
     }
 
-    /** The number that was typed, 0 for any other text. */
+    /** Parses the input as a choice number, or returns 0 if it is any other text. */
     private static int number(String typed) {
         return typed.matches("[0-9]{1,3}") ? Integer.parseInt(typed) : 0;
     }
@@ -97,7 +104,7 @@ final class TerminalLessonView implements LessonView {
         tell("  " + console.paint(Color.CYAN, "kvctl " + command));
     }
 
-    /** The command has reported its error itself. */
+    /** Prints only the command's output, because the command has already reported its own error. */
     @Override
     public void ran(String printed, String error) {
         printed.lines().forEach(each -> tell("  " + each));
@@ -120,7 +127,10 @@ final class TerminalLessonView implements LessonView {
         return wish(typed);
     }
 
-    /** Null if nobody is there, or not any more. */
+    /**
+     * Prompts for a line of input. Returns null if the lesson is unattended or the input has ended, and "q" if the
+     * lesson was stopped.
+     */
     private String typed(String question) {
         if (isStopped.getAsBoolean()) {
             return "q";
@@ -132,7 +142,7 @@ final class TerminalLessonView implements LessonView {
             shell.note("\n" + question);
         }
         while (console.inIsTty() && !hasTyped()) {
-            shell.pause(STEP_MS); // A read could not be ended by Ctrl-C.
+            shell.pause(STEP_MS); // Poll for input, because Ctrl-C cannot interrupt a blocking read.
             if (isStopped.getAsBoolean()) {
                 return "q";
             }
@@ -141,7 +151,7 @@ final class TerminalLessonView implements LessonView {
         try {
             typed = ConfirmPrompt.line(console);
         } catch (IOException e) {
-            typed = null; // An earlier command of the same script has read all that there was, and closed it.
+            typed = null; // An earlier command in the same script consumed standard input and closed it.
         }
         isAlone = typed == null;
         return typed == null ? null : typed.strip().toLowerCase(Locale.ROOT);

@@ -6,7 +6,10 @@ import java.util.concurrent.BlockingQueue;
 import java.util.function.Consumer;
 import kvctl.cli.core.output.Json;
 
-/** One lesson on the page. Every change is told as a whole slide, so that a page which is opened later shows the same. */
+/**
+ * Presents one lesson in the web UI. Every change is published as a complete slide, so a browser that connects later
+ * shows the same state.
+ */
 final class WebLessonView implements LessonView {
     private final Lesson lesson;
     private final Consumer<String> slides;
@@ -24,22 +27,36 @@ final class WebLessonView implements LessonView {
     private String awaited;
     private boolean holds;
 
-    /** {@code agree}, {@code guess} or {@code next} while the teacher is asked; {@code done} or {@code failed} at the end. */
+    /**
+     * The state sent to the web UI: {@code agree}, {@code guess} or {@code next} while waiting for user input,
+     * {@code done} or {@code failed} once the lesson has ended, and empty otherwise.
+     */
     private String waits = "";
 
-    /** Counts the questions to the teacher, so that a double click does not answer the next one. */
+    /**
+     * The sequence number of the current prompt. Replies must carry it, so that a double click does not also answer the
+     * next prompt.
+     */
     private int turn;
 
     private volatile boolean isStopped;
 
-    /** @param slides gets each one as JSON */
+    /**
+     * Creates the view and publishes its first slide.
+     *
+     * @param slides receives each slide as JSON
+     */
     WebLessonView(Lesson lesson, Consumer<String> slides) {
         this.lesson = lesson;
         this.slides = slides;
         show();
     }
 
-    /** From the page, by any thread. @param word the number of a guess, or {@code next} */
+    /**
+     * Accepts the user's reply from the web UI, unless it belongs to an earlier prompt. May be called from any thread.
+     *
+     * @param input the number of the selected choice, or {@code next}
+     */
     synchronized void reply(int toTurn, String word) {
         if (toTurn == turn && !waits.isEmpty()) {
             waits = "";
@@ -47,7 +64,7 @@ final class WebLessonView implements LessonView {
         }
     }
 
-    /** Ends the lesson at its next step; any thread. */
+    /** Asks the lesson to stop at its next step. May be called from any thread. */
     synchronized void stop() {
         isStopped = true;
         replies.offer("");
@@ -60,7 +77,11 @@ final class WebLessonView implements LessonView {
         return isStopped;
     }
 
-    /** The last slide. @param how {@code done} or {@code failed} */
+    /**
+     * Publishes the last slide of the lesson.
+     *
+     * @param outcome {@code done} or {@code failed}, or empty if the lesson was stopped
+     */
     synchronized void end(String how, String sentence) {
         step(0, 0);
         text = sentence;
@@ -133,7 +154,10 @@ final class WebLessonView implements LessonView {
         show();
     }
 
-    /** Tables are left out: the picture shows what they would. */
+    /**
+     * Shows the error, the value that a {@code get} returned, or just "done". Tables are omitted, because the
+     * visualization already shows the same information.
+     */
     @Override
     public void ran(String printed, String error) {
         boolean isValue = command.startsWith("get ");
