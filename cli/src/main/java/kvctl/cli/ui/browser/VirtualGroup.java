@@ -23,8 +23,10 @@ import kvctl.sim.SimNode;
 import kvctl.sim.Simulation;
 
 /**
- * Five simulated nodes in one group, as a page sees real ones. Time passes in ticks of the watcher's clock; in slow motion less
- * virtual time passes in each. Faults last as long on the watcher's clock as they do on a real cluster.
+ * A Raft group of five simulated nodes, which reports its state to the web UI in the same form as a real cluster.
+ *
+ * <p>Time advances in ticks of UI time, the time that the user perceives. In slow motion, less virtual time passes per
+ * tick. Injected delays take as long in UI time as they do on a real cluster.
  */
 final class VirtualGroup {
     static final int TICK_MS = 100;
@@ -33,7 +35,9 @@ final class VirtualGroup {
     private static final int NODES = 5;
     private static final int ENTRIES = 20;
 
-    /** The page takes a time of 0 for none. */
+    /**
+     * The UI time at which the simulation starts. It is not 0, because the web UI treats a timestamp of 0 as absent.
+     */
     private static final long FIRST_MS = 1_000_000;
 
     private final SimCluster cluster;
@@ -45,7 +49,7 @@ final class VirtualGroup {
     private int ticks;
     private long tickBeganUs;
 
-    /** One node, and what was last seen of it. */
+    /** Tracks one simulated node and its last observed state. */
     private final class Watched {
         final SimNode node;
         final NodeEventLog diary = new NodeEventLog(VirtualGroup.this::nowMs);
@@ -93,8 +97,9 @@ final class VirtualGroup {
         ShardMap.Group group = new ShardMap.Group(GROUP, "g1", ids, 0);
         map = new ShardMap(1, 1, "", new int[] {GROUP}, new int[1], List.of(group), places, ShardMap.Steering.FREE);
         RaftConfig usual = new RaftConfig(1, ids);
+        // Disable log compaction, because the client reads values directly from the log.
         RaftConfig.Limits whole =
-                usual.limits().withSnapshots(Integer.MAX_VALUE, 1L << 40, 0); // Values are read off the log.
+                usual.limits().withSnapshots(Integer.MAX_VALUE, 1L << 40, 0);
         cluster = new SimCluster(
                 new Simulation(seed),
                 new SimCluster.Options(
@@ -118,13 +123,13 @@ final class VirtualGroup {
         return map;
     }
 
-    // --- time ---
+    // --- Time ---
 
     int ticks() {
         return ticks;
     }
 
-    /** On the watcher's clock. */
+    /** Returns the current UI time, which slow motion does not slow down. */
     long nowMs() {
         return FIRST_MS + (long) ticks * TICK_MS + (cluster.simulation().nowUs() - tickBeganUs) * slow / 1000;
     }
@@ -135,7 +140,7 @@ final class VirtualGroup {
         tickBeganUs = cluster.simulation().nowUs();
     }
 
-    // --- what is seen ---
+    // --- State and events ---
 
     ClusterSnapshot look() {
         Map<Integer, ClusterSnapshot.Seen> seen = new HashMap<>();
@@ -143,7 +148,7 @@ final class VirtualGroup {
         return new ClusterSnapshot("simulated", map, seen, List.of());
     }
 
-    /** The events since the last call. */
+    /** Returns the events that have occurred since the previous call. */
     List<Happened> takeNews() {
         List<Happened> taken = new ArrayList<>(news);
         news.clear();
@@ -158,13 +163,17 @@ final class VirtualGroup {
         news.add(new Happened(nodeId, new NodeSight.Event(0, nowMs(), kind, 0, 0, 0, 0, text)));
     }
 
-    // --- processes ---
+    // --- Process control ---
 
     String state(int nodeId) {
         return nodes.get(nodeId).state;
     }
 
-    /** @param state {@code up}, {@code paused} or {@code killed} */
+    /**
+     * Starts, resumes, pauses or kills a node so that it is in the given state.
+     *
+     * @param state {@code up}, {@code paused} or {@code killed}
+     */
     void become(int nodeId, String state) {
         Watched watched = nodes.get(nodeId);
         if (state.equals(watched.state)) {
@@ -183,13 +192,17 @@ final class VirtualGroup {
         tell(nodeId, "state", state);
     }
 
-    // --- faults ---
+    // --- Fault injection ---
 
     List<FaultStatus> faults() {
         return List.copyOf(faults.values());
     }
 
-    /** Puts a fault in force, in the place of one with the same id. @param rules cuts, delays, and the clocks of slow motion */
+    /**
+     * Activates a fault, replacing any active fault with the same id.
+     *
+     * @param rules the link cuts, link delays or slow-motion clock rules that make up the fault
+     */
     void inject(String id, String text, List<Fault> rules) {
         List<FaultStatus.Rule> counted =
                 rules.stream().map(rule -> new FaultStatus.Rule(rule, 0, 0)).toList();

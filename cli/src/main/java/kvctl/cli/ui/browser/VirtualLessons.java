@@ -9,20 +9,28 @@ import kvctl.protocol.FaultStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 
-/** A {@link Playback} as the cluster of a lesson. */
+/** Adapts a {@link Playback} to {@link LessonCluster}, so that lessons can run in the in-browser simulation. */
 final class VirtualLessons implements LessonCluster {
     private final Playback playback;
     private final Runnable letTimePass;
     private boolean isCancelled;
     private boolean isTidying;
 
-    /** @param letTimePass returns when ticks may have passed */
+    /**
+     * Creates a lesson cluster on top of a simulation.
+     *
+     * @param waitForTicks called while waiting; it either advances the simulation or sleeps so that the simulation can
+     *     advance
+     */
     VirtualLessons(Playback playback, Runnable letTimePass) {
         this.playback = playback;
         this.letTimePass = letTimePass;
     }
 
-    /** The lessons that need no disk, no session and no second group. */
+    /**
+     * Returns the lessons that the simulation can run, namely those that need no disk, no client session and no second
+     * group.
+     */
     static List<Lesson> among(List<Lesson> all) {
         return all.stream()
                 .filter(lesson -> lesson.commands().stream()

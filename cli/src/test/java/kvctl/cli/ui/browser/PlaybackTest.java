@@ -16,11 +16,15 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The simulated cluster of the page, in Java. */
+/** Tests the cluster of the in-browser simulation on the JVM. */
 final class PlaybackTest {
     private static final int SEEDS = Integer.getInteger("kvctl.seeds", 10);
 
-    /** A class that takes its time for each question, up to half a minute. @param click is run at each; null: nothing */
+    /**
+     * A lesson view that imitates students who think about each question for up to 30 seconds.
+     *
+     * @param interferingCommand a command to run at each question, or null for none
+     */
     private record Thinking(Playback playback, Random random, String click) implements LessonView {
         @Override
         public boolean agreesToMend(String problem) {
@@ -123,7 +127,9 @@ final class PlaybackTest {
         }
     }
 
-    /** Any words may be typed, too: they give an error at most. */
+    /**
+     * Submits random command lines, which also verifies that invalid input causes nothing worse than an error result.
+     */
     @Test
     void theSeedAndTheOrdersRepeatEveryMoment() {
         List<String> words = List.of(

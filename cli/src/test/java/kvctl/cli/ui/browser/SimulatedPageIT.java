@@ -17,7 +17,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The one file that the build makes, opened from the disk in a real browser. */
+/**
+ * Tests the in-browser simulation by opening {@code raft.html}, the single file that the build produces, from disk in a
+ * real browser.
+ */
 final class SimulatedPageIT {
     private static final String FILE =
             Shipped.JAR.resolveSibling("raft.html").toUri().toString();

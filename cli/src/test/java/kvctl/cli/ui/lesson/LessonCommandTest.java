@@ -13,6 +13,7 @@ import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests the preconditions of the {@code lesson} command and its behavior in scripts. */
 final class LessonCommandTest {
     @Test
     void aLessonThatWouldWaitForPausedMovesDoesNotBegin(@TempDir Path home) throws Exception {
@@ -41,7 +42,7 @@ final class LessonCommandTest {
         }
     }
 
-    /** A lesson runs many, and each of them has to go to the cluster that -c has named. */
+    /** A lesson runs many nested commands, and each of them must target the cluster selected with {@code -c}. */
     @Test
     void theSettingsOfACommandOutlastThoseThatItRuns() {
         try (Shell shell = new Shell(new TestConsole().console(), Settings.of(Map.of()))) {

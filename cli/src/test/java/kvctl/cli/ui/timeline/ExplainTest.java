@@ -15,7 +15,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Way;
 import org.junit.jupiter.api.Test;
 
-/** What is told of the way of a request, and of one that did not arrive. */
+/** Tests how {@code explain} renders a request trace and how it describes a write that received no response. */
 class ExplainTest {
     private static final ShardMap.Group GROUP = new ShardMap.Group(1, "g1", List.of(1, 2, 3), 0);
     private static final ShardMap MAP = new ShardMap(

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code timeline --messages} on the files of a cluster that is down. */
+/** Tests {@code timeline --messages} on the message log files of a stopped cluster. */
 class MessageTimelineTest {
     private static final long NOON_US = LocalDate.of(2020, 1, 15)
                     .atTime(LocalTime.NOON)
@@ -47,7 +47,11 @@ class MessageTimelineTest {
         kv.env.put("COLUMNS", "80");
     }
 
-    /** @param rest from, to, type, fate and body, with blanks between them */
+    /**
+     * Appends a message to the message log.
+     *
+     * @param fields the sender, receiver, type, delivery outcome and body, separated by spaces
+     */
     private void logged(long number, long sentUs, long atUs, String rest) throws IOException {
         String line = number + "\t" + (NOON_US + sentUs) + "\t" + (NOON_US + atUs) + "\t"
                 + String.join("\t", rest.split(" ", 5)) + "\n";

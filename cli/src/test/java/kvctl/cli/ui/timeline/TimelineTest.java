@@ -24,7 +24,7 @@ import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** How the events of several nodes become one story. */
+/** Tests how {@code timeline} merges the events of several nodes into one chronological view. */
 class TimelineTest {
     private static final ShardMap MAP = new ShardMap(
             1,

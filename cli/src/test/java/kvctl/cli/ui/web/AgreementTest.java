@@ -40,13 +40,15 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** {@code status}, {@code top}, the page, {@code wait healthy} and {@code check} say the same of each state that a cluster can be in:
- * when its nodes have noticed the state, and in slow motion, long before they do. */
+/**
+ * Verifies that {@code status}, {@code top}, the web UI, {@code wait healthy} and {@code check} report each cluster
+ * state consistently, both after the nodes have detected the state and, in slow motion, long before they do.
+ */
 final class AgreementTest {
     private static final int NODE_MS = 1_000;
     private static final long SETTLED_MS = 4_000;
 
-    /** What is done to three nodes that have one group, and what everybody is to say then. */
+    /** A failure scenario for a single group of three nodes, with the output that every view is expected to show. */
     enum State {
         HEALTHY((cluster, node) -> {}, 1, "Each group can lose 1 more node.", "survives 1 more failure"),
         KILLED(KvCluster::crash, 0, "No group can lose another node", "can't lose another node"),
@@ -68,7 +70,8 @@ final class AgreementTest {
         DISK_LOST(
                 (cluster, node) -> {
                     cluster.server(node).wipe();
-                    cluster.network().isolate(node); // The others would let it in at once.
+                    // Isolate the wiped node; otherwise the others would readmit it immediately.
+                    cluster.network().isolate(node);
                     cluster.start(node);
                 },
                 0,
@@ -99,7 +102,7 @@ final class AgreementTest {
     private static final Viewers VIEWERS = new Viewers();
     private static PageServer server;
 
-    /** Null where no browser is installed. */
+    /** The web UI in a browser, or null if no browser is installed. */
     private static LivePage page;
 
     private final TestConsole kv = new TestConsole();
@@ -172,7 +175,11 @@ final class AgreementTest {
         });
     }
 
-    /** @param figure such as {@code n1: leader, 2 followers} */
+    /**
+     * Asserts that the web UI's label for a node matches the node's actual state.
+     *
+     * @param label a label such as {@code n1: leader, 2 followers}
+     */
     private static void isDrawnAsItIs(String figure, ClusterView view) {
         ClusterView.Node node = view.node(figure.charAt(1) - '0');
         int followers = view.quorum(view.map().group("g1")).together() - 1;
@@ -185,7 +192,7 @@ final class AgreementTest {
         }
     }
 
-    /** The links that are cut, as the nodes tell of them when a command cut them. */
+    /** Returns the cut links as a fault, in the form that nodes report after a fault command. */
     private List<FaultStatus> faults() {
         List<FaultStatus.Rule> cuts = cluster.nodeIds().stream()
                 .flatMap(one -> cluster.nodeIds().stream()
@@ -195,7 +202,9 @@ final class AgreementTest {
         return cuts.isEmpty() ? List.of() : List.of(new FaultStatus("f1", "isolate", 0, 0, 0, cuts));
     }
 
-    /** What the page and {@code top} have heard when the nodes say the same. */
+    /**
+     * Converts a cluster view to the snapshot that the web UI and {@code top} would build from the same node responses.
+     */
     private ClusterSnapshot moment(ClusterView view) {
         Map<Integer, ClusterSnapshot.Seen> seen = new HashMap<>();
         for (ClusterView.Node node : view.nodes()) {

@@ -22,7 +22,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Who gets the page, and what it does: over a node that is older than the question what it sees. */
+/**
+ * Tests the access control, commands and event stream of the web UI server. The cluster is a fake node of an older
+ * release that does not support the diagnostics request.
+ */
 @Timeout(600)
 class PageServerTest {
     private final FakeNode node = new FakeNode();
