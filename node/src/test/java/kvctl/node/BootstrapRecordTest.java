@@ -14,6 +14,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests that a node refuses to start if its data is missing or was created with an incompatible topology. */
 final class BootstrapRecordTest {
     private static final Topology TOPOLOGY = Topology.defaults("demo", 3, 2, 7101);
 
@@ -44,7 +45,7 @@ final class BootstrapRecordTest {
         assertThatCode(() -> new BootstrapRecord(data, TOPOLOGY).check("n1")).doesNotThrowAnyException();
     }
 
-    /** In a container /data is a volume, and what is beside it is lost or can't be written. */
+    /** In a container, /data is a volume, so a file next to it would be lost or could not be written. */
     @Test
     void nothingIsWrittenIntoTheRootOfTheFileSystem() {
         assertThat(BootstrapRecord.beside(Path.of("/data"), "log")).isEqualTo(Path.of("/data/log"));
@@ -68,7 +69,10 @@ final class BootstrapRecordTest {
                 .hasMessageContaining("now: controller [1]");
     }
 
-    /** A start in memory would leave behind that nothing was ever on the disk. */
+    /**
+     * Starting with in-memory storage must be rejected, because it would record that the node never had any data on
+     * disk.
+     */
     @Test
     void M11_dataOnDiskIsNotForgottenByAStartInMemory() throws IOException {
         Topology inMemory = Topology.parse("t", """
@@ -97,7 +101,7 @@ final class BootstrapRecordTest {
         assertThat(Files.readAllLines(origin)).isEqualTo(lines);
     }
 
-    /** A node keeps its place in the topology when it is removed, also if the next one has its name. */
+    /** A removed node keeps its entry in the topology, even if a node that is added later has the same name. */
     @Test
     void M11_namesOfRemovedNodesMayBeUsedAgain() throws IOException {
         Topology first = Topology.parse(
@@ -120,7 +124,10 @@ final class BootstrapRecordTest {
                 .doesNotThrowAnyException();
     }
 
-    /** As the root of a Mac: a sync there gets an error. */
+    /**
+     * Syncing a parent directory can fail, as it does for the root directory on macOS. A path through /proc reproduces
+     * that.
+     */
     @Test
     void foldersAboveThatCannotBeSyncedAreNotOurs() throws IOException {
         Path around = Path.of("/proc/self/root" + Files.createDirectories(home.resolve("n2/data")));

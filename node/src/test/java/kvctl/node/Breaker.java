@@ -17,12 +17,18 @@ import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
-/** Injects and heals faults as the command line does: tells each node the rules that concern it. */
+/**
+ * Injects faults into a {@link TestCluster} and heals them. Like the CLI, it sends each node only the rules that affect
+ * that node.
+ */
 final class Breaker implements AutoCloseable {
     private final TestCluster cluster;
     private final Map<Integer, RawClient> clients = new HashMap<>();
 
-    /** Above those of the breakers before, which the nodes may remember. */
+    /**
+     * The number of the last probe sent. It starts at the current time so that it exceeds the probe numbers of earlier
+     * injectors, which the nodes may still remember.
+     */
     private long lastProbe = System.currentTimeMillis();
 
     Breaker(TestCluster cluster) {
@@ -36,7 +42,9 @@ final class Breaker implements AutoCloseable {
         return clients.get(nodeId).call(request);
     }
 
-    /** In force in all nodes when it returns. */
+    /**
+     * Injects a fault with no time limit. The fault is active on all affected running nodes when this method returns.
+     */
     void inject(String id, String... rules) throws IOException, ProtocolException {
         injectFor(0, id, rules);
     }
@@ -47,7 +55,12 @@ final class Breaker implements AutoCloseable {
         }
     }
 
-    /** Only that node is told. @return what was in force there then; nothing if that is none of its business */
+    /**
+     * Injects a fault into a single node without notifying the other nodes.
+     *
+     * @return the faults that are active on that node afterwards, or an empty list if none of the rules affects the
+     *     node
+     */
     List<FaultStatus> injectAt(int nodeId, long forMs, String id, String... rules)
             throws IOException, ProtocolException {
         List<Fault> here = Arrays.stream(rules)
@@ -64,7 +77,11 @@ final class Breaker implements AutoCloseable {
         return faults;
     }
 
-    /** @param id empty: all */
+    /**
+     * Heals a fault on all running nodes.
+     *
+     * @param id the id of the fault, or an empty string to heal all faults
+     */
     void heal(String id) throws IOException, ProtocolException {
         for (int nodeId : cluster.running()) {
             Response.FaultsReply left = (Response.FaultsReply) ask(nodeId, new Request.HealFaults(id));
@@ -83,14 +100,17 @@ final class Breaker implements AutoCloseable {
                 .sum();
     }
 
-    /** Sends a probe; returns its number. */
+    /** Makes one node send a probe message to another and returns the probe's sequence number. */
     long probe(int from, int to) throws IOException, ProtocolException {
         lastProbe++;
         assertThat(ask(from, new Request.SendProbe(to, lastProbe))).isInstanceOf(Response.Ok.class);
         return lastProbe;
     }
 
-    /** Numbers of the probes that came from one node to another lately, in their order. */
+    /**
+     * Returns the sequence numbers of the probes that node {@code to} recently received from node {@code from}, in
+     * order of arrival.
+     */
     List<Long> arrived(int from, int to) throws IOException, ProtocolException {
         List<Long> numbers = new ArrayList<>();
         for (Response.Probe probe : ((Response.ProbesReply) ask(to, new Request.GetProbes())).probes()) {
@@ -101,7 +121,10 @@ final class Breaker implements AutoCloseable {
         return numbers;
     }
 
-    /** Sends probes until one arrives, ever more slowly: a node remembers few. Fails after 40 s. */
+    /**
+     * Waits up to 40 s for a link to work by sending probes until one arrives. The interval between probes grows,
+     * because a node remembers only a few of them.
+     */
     void awaitLink(int from, int to) {
         long before = lastProbe;
         await().atMost(Duration.ofSeconds(40)).pollInterval(fibonacci()).until(() -> {
@@ -115,6 +138,6 @@ final class Breaker implements AutoCloseable {
         for (RawClient client : clients.values()) {
             client.close();
         }
-        clients.clear(); // Who is asked again is connected again.
+        clients.clear(); // The injector stays usable: the next request to a node opens a new connection.
     }
 }

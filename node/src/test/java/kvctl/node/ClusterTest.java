@@ -34,7 +34,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Three nodes on real sockets and disks, asked by the real client. One cluster for all tests: each finds it whole. */
+/**
+ * Tests a three-node cluster on real sockets and disks through the real client. The tests share one cluster, which is
+ * restored to full health before each test.
+ */
 @Timeout(600)
 class ClusterTest {
     private static final long PATIENT_MS = 20_000;
@@ -88,7 +91,10 @@ class ClusterTest {
         assertThat(client.get("a")).isNull();
     }
 
-    /** Values are in the journal first, which has room for some, and on their way to the table. */
+    /**
+     * Writes several large values, because they first go to the write-ahead log, whose existing space can hold a few of
+     * them, and reach the table only later.
+     */
     @Test
     void whatANodeKeepsIsCountedWhileItIsAsked() throws Exception {
         int leader = cluster.awaitLeader(1);
@@ -167,7 +173,7 @@ class ClusterTest {
                             KvException.Code.UNKNOWN,
                             KvException.Code.NO_QUORUM,
                             KvException.Code.NO_LEADER,
-                            KvException.Code.TIMED_OUT, // On a busy machine it may not have reached anybody.
+                            KvException.Code.TIMED_OUT, // On a busy machine, the request may not have reached any node.
                             KvException.Code.UNREACHABLE);
             KvException read = catchThrowableOfType(KvException.class, () -> hasty.get("a"));
             assertThat(read.outcome()).isEqualTo(KvException.Outcome.NOT_APPLIED);
@@ -198,7 +204,7 @@ class ClusterTest {
         assertThat(done).as("the others took over").isGreaterThan(400);
     }
 
-    /** A leader gives it up if the other one does not answer for as long as an election takes. */
+    /** The transfer is retried because a leader aborts it if the target does not respond within an election timeout. */
     @Test
     void leadershipGoesWhereItIsAsked() {
         client.put("a", "1");
@@ -250,7 +256,8 @@ class ClusterTest {
                     .untilAsserted(() -> assertThat(torn.status(3).replicas())
                             .isNotEmpty()
                             .allMatch(replica -> replica.role().matches("leader|follower") && replica.leaderId() != 0));
-            awaitEqualLogs(torn); // Nodes 1 and 2 are needed until the end of its admission is committed.
+            // Nodes 1 and 2 are both needed until the last step of readmitting node 3 is committed.
+            awaitEqualLogs(torn);
             torn.stop(1);
             assertThat(asking.get("a")).isEqualTo("1");
             assertThat(asking.get("while")).isEqualTo("copying");
@@ -258,7 +265,7 @@ class ClusterTest {
         }
     }
 
-    /** Every replica has applied all that any of its group has in its log. */
+    /** Waits until every replica has applied all entries that are in the log of any replica in its group. */
     private static void awaitEqualLogs(TestCluster cluster) {
         await().atMost(Duration.ofSeconds(30)).until(() -> {
             Set<List<Long>> logs = new HashSet<>();
@@ -272,7 +279,9 @@ class ClusterTest {
         });
     }
 
-    /** The empty nodes must not begin a second cluster, whether the one that has everything is there or not. */
+    /**
+     * Two wiped nodes must not bootstrap a second cluster, whether or not the node that still has the data is running.
+     */
     @Test
     void D19_twoNodesWithoutTheirDisksBeginNothing(@TempDir Path another) throws Exception {
         try (TestCluster torn = TestCluster.ofThree(another).startAll();
@@ -281,7 +290,7 @@ class ClusterTest {
                 hasty.put("a", "1");
                 return true;
             });
-            awaitEqualLogs(torn); // A follower hears only later that its last entry is committed.
+            awaitEqualLogs(torn); // A follower learns only after a delay that its last entry is committed.
             torn.running().forEach(torn::stop);
             wipe(torn.dataDirectory(2));
             wipe(torn.dataDirectory(3));
@@ -304,7 +313,10 @@ class ClusterTest {
         }
     }
 
-    /** Two nodes of a new cluster were there before the third, and one of them has got another disk since. */
+    /**
+     * Two nodes of a new cluster discover each other before the third one starts, and then one of the two loses its
+     * disk.
+     */
     @Test
     void D19_aFirstStartThatWasCutShortIsBegunAgain(@TempDir Path another) throws Exception {
         try (TestCluster fresh = TestCluster.ofThree(another)) {
@@ -327,7 +339,7 @@ class ClusterTest {
                         .allMatch(replica -> replica.role().matches(roles)));
     }
 
-    /** A node knows the disks of those that it has met. */
+    /** Waits until the node has connected to both of its peers and recorded the identities of their disks. */
     private static void awaitMet(TestCluster cluster, int nodeId) {
         await().atMost(Duration.ofSeconds(30))
                 .untilAsserted(() -> assertThat(cluster.dataDirectory(nodeId).resolve("peers"))
@@ -342,7 +354,10 @@ class ClusterTest {
         }
     }
 
-    /** The same directories under a topology with other ports: nodes are known by their data, not by where they listen. */
+    /**
+     * Restarts the same data directories with a topology that has different ports. Nodes are identified by their data,
+     * not by their addresses.
+     */
     @Test
     void M11_nodesThatMoveToOtherPortsAreTheSameCluster(@TempDir Path data) throws Exception {
         long configuration;
@@ -350,10 +365,12 @@ class ClusterTest {
         try (TestCluster before = TestCluster.ofThree(data).startAll();
                 KvClient asking = before.client(PATIENT_MS)) {
             asking.put("a", "1");
-            asking.await(asking.steerMovesAsync(null, 1 << 20)); // Each node keeps a map of its own from now on.
+            // From now on, each node stores its own copy of the shard map.
+            asking.await(asking.steerMovesAsync(null, 1 << 20));
             configuration =
                     asking.await(asking.configurationAsync(0)).configuration().number();
-            elsewhere = TestCluster.ofThree(data); // While the ports of these nodes are taken.
+            // Created while the old ports are still in use, so that it gets different ones.
+            elsewhere = TestCluster.ofThree(data);
             assertThat(elsewhere.node(1).port()).isNotEqualTo(before.node(1).port());
         }
         try (TestCluster moved = elsewhere.startAll();

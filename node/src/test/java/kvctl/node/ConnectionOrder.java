@@ -9,18 +9,23 @@ import java.util.TreeMap;
 import kvctl.check.Operation;
 
 /**
- * Checks that one total order of all operations explains every read, respects real time, and keeps the order in which each
- * connection sent its operations. Linearizability alone does not demand the last, because pipelined operations are concurrent.
+ * Checks that a history of pipelined operations preserves per-connection order. There must be one total order of all
+ * operations that explains every read, respects real time, and keeps the order in which each connection sent its
+ * operations. Linearizability alone does not require the last property, because pipelined operations are concurrent.
  *
- * <p>Each key must be written by one connection, with puts of unique values. The order of its writes is then known, and a
- * greedy schedule finds a total order if there is one.
+ * <p>Each key must be written by only one connection, using puts of unique values. The order of the key's writes is
+ * then known, and a greedy schedule finds a total order if one exists.
  */
 final class ConnectionOrder {
     private final Map<Integer, ArrayDeque<Operation>> pending = new TreeMap<>();
     private final Map<State, Integer> pendingReads = new HashMap<>();
     private final Map<String, String> values = new HashMap<>();
 
-    /** @param value null if the key is missing */
+    /**
+     * A key together with one of its values.
+     *
+     * @param value the value, or null if the key does not exist
+     */
     private record State(String key, String value) {}
 
     private ConnectionOrder(List<Operation> operations) {
@@ -30,7 +35,8 @@ final class ConnectionOrder {
             }
         }
         for (Operation operation : operations) {
-            // A write with an unknown outcome counts if its value was read. Otherwise it need not have happened.
+            // A write with an unknown outcome is included if its value was read. Otherwise it can be assumed not to
+            // have happened.
             boolean wasRead =
                     !isRead(operation) && pendingReads.containsKey(new State(operation.key(), operation.argument()));
             if (operation.outcome() == Operation.Outcome.DONE || wasRead) {
@@ -41,9 +47,11 @@ final class ConnectionOrder {
     }
 
     /**
-     * Returns the first operation of each connection that cannot be scheduled, or nothing if the history is correct.
+     * Searches for a valid total order. Returns an empty list if one exists, and otherwise the first operation of each
+     * connection that could not be scheduled.
      *
-     * @param operations those of one connection have the same process number and are listed in the order sent
+     * @param operations the history, in which the operations of one connection have the same process number and are
+     *     listed in the order sent
      */
     static List<Operation> findViolation(List<Operation> operations) {
         ConnectionOrder order = new ConnectionOrder(operations);
@@ -70,7 +78,10 @@ final class ConnectionOrder {
         return fitsState && pending.values().stream().allMatch(queue -> firstEndNs(queue) >= operation.startNs());
     }
 
-    /** Replies arrive in order, so the first answered operation of a connection has the earliest end. */
+    /**
+     * Returns the earliest completion time among a connection's pending operations. Responses arrive in order, so this
+     * is the completion time of the first operation that got a response.
+     */
     private static long firstEndNs(ArrayDeque<Operation> queue) {
         return queue.stream()
                 .mapToLong(Operation::endNs)

@@ -10,7 +10,10 @@ import kvctl.check.Operation;
 import kvctl.check.Verdict;
 import org.junit.jupiter.api.Test;
 
-/** Connection 1 writes data and then a flag. Connection 2 reads the flag and then the data. */
+/**
+ * Tests {@link ConnectionOrder} on small histories in which connection 1 writes data and then a flag, while connection
+ * 2 reads the flag and then the data.
+ */
 final class ConnectionOrderTest {
     private static Operation put(String key, long startNs, long endNs) {
         return Call.put(1, key, "new", startNs).written(endNs, Operation.NOT_TOLD);

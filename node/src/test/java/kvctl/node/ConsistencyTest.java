@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The promises that reads and writes may ask for, over the wire of real nodes. */
+/** Tests read consistency levels and write acknowledgement modes against real nodes, using the native protocol. */
 @Timeout(600)
 class ConsistencyTest {
     private static final String GROUPS = "{ g1: [n1, n2, n3] }";
@@ -85,9 +85,10 @@ class ConsistencyTest {
             assertThat(get(leader, HERE)).isInstanceOf(Value.class);
             assertThat(code(get(follower, Freshness.LEASE))).isEqualTo(Code.NOT_LEADER);
 
+            // The follower receives a heartbeat every 50 ms.
             Relaxed old = await().until(
                             () -> (Relaxed) get(follower, Freshness.STALE),
-                            answer -> answer.heardMs() >= 0 && answer.heardMs() < 500); // Its leader is heard every 50.
+                            answer -> answer.heardMs() >= 0 && answer.heardMs() < 500);
             assertThat(value(old)).isEqualTo("1");
             assertThat(old.shardVersion()).isEqualTo(version);
             assertThat(code(get(follower, stale(0, version + 1)))).isEqualTo(Code.TOO_OLD);
@@ -141,9 +142,9 @@ class ConsistencyTest {
     }
 
     /**
-     * The promise of a lease ends where clocks differ by more than is said; this shows it. The old leader alone is
-     * told, so that its clock hardly goes from the moment on when it is cut off: a lease that has ended does not begin
-     * again.
+     * Demonstrates that lease reads can be stale if clock drift exceeds the assumed bound. The fault is injected only
+     * into the old leader, so that its clock almost stops at the very moment it is partitioned. A lease that had
+     * already expired would not become valid again.
      */
     @Test
     void C6_aClockBeyondTheBoundBreaksALease() throws Exception {
@@ -174,7 +175,10 @@ class ConsistencyTest {
         }
     }
 
-    /** It is stopped, and asked before the others elect; what it answers afterwards is not of then. */
+    /**
+     * The leader's process is paused, and a lease read is sent to it before the other nodes elect a new leader. After
+     * the process resumes, it must not serve the read from the state it had before the pause.
+     */
     @Test
     void C7_aLeaderThatStoodStillReadsNothingOldUnderItsLease() throws Exception {
         cluster = new TestCluster(directory, 3, GROUPS, "{ heartbeat: 50ms, election: 500ms }");
@@ -204,7 +208,10 @@ class ConsistencyTest {
         }
     }
 
-    /** On a busy machine its threads run on for a while. */
+    /**
+     * Returns true if all threads of the process are stopped. On a busy machine, they keep running for a while after
+     * SIGSTOP.
+     */
     private static boolean isStopped(long pid) throws IOException {
         try (Stream<Path> threads = Files.list(Path.of("/proc", Long.toString(pid), "task"))) {
             for (Path thread : threads.toList()) {

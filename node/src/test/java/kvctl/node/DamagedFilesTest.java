@@ -32,8 +32,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Whatever becomes of one file of a node at rest: it still has what it promised, or it knows that it has not, or it says in one
- * line what is damaged and which command mends that (HAZARDS D4, D5, D11).
+ * Tests that corrupting or deleting any single file of a stopped node never causes undetected data loss. The node must
+ * either still have its hard state and log, or know that it has lost them, or fail with a one-line error that names the
+ * corrupt file and the command that repairs it (HAZARDS D4, D5, D11).
  */
 @Timeout(600)
 class DamagedFilesTest {
@@ -57,7 +58,9 @@ class DamagedFilesTest {
     private KvClient client;
     private Path data;
 
-    /** Node 3 had lost its disk once, so that each group knows its replica there by a number. */
+    /**
+     * Starts a cluster and wipes node 3 once, so that each group identifies its replica on that node by a replica id.
+     */
     @BeforeEach
     void start() throws Exception {
         cluster = TestCluster.ofThree(directory, TestCluster.CALM).startAll();
@@ -89,7 +92,7 @@ class DamagedFilesTest {
         }
     }
 
-    /** All replicas of node 3 have what their leaders have, and vote. */
+    /** Waits until all replicas on node 3 have caught up with their leaders and can vote. */
     private void awaitWhole() {
         await().atMost(Duration.ofSeconds(30))
                 .ignoreExceptions()
@@ -108,7 +111,7 @@ class DamagedFilesTest {
         }
     }
 
-    /** Nobody else runs, so nobody can tell the node what it has forgotten. */
+    /** Node 3 is started alone, so no other node can tell it what state it has lost. */
     @Test
     void D4_D5_D11_noDamagedFileMakesANodeForgetAndNotKnowIt() throws Exception {
         List<NodeStatus.Replica> before = cluster.status(3).replicas();
@@ -168,7 +171,7 @@ class DamagedFilesTest {
         file.write(old ^ 1);
     }
 
-    /** Without the zeros at its end. */
+    /** Returns the length of the file without its trailing zero bytes. */
     private static int used(Path file) throws IOException {
         byte[] all = Files.readAllBytes(file);
         int end = all.length;
@@ -206,10 +209,13 @@ class DamagedFilesTest {
         }
     }
 
-    /** One line that names the file, or its folder, and a command. */
+    /**
+     * Returns true if the error message is a single line that names the file, or its directory, and a repair command.
+     */
     private static boolean isHelpful(Throwable e, String file) {
+        // The dot in the pattern does not match a line feed, so the message must be a single line.
         return e.getMessage().contains(file)
-                && e.getMessage().matches(".*'kvctl (cluster repair|node replace) n3'.*"); // A dot is no line feed.
+                && e.getMessage().matches(".*'kvctl (cluster repair|node replace) n3'.*");
     }
 
     @Tag("long")
@@ -225,7 +231,8 @@ class DamagedFilesTest {
         cluster.stop(3);
         cluster.start(3);
         awaitWhole();
-        try (Stream<Path> files = Files.list(env)) { // In the part that nobody has read since the start.
+        try (Stream<Path> files = Files.list(env)) {
+            // Corrupt parts of the table files that the node has not read since it started.
             for (Path file :
                     files.filter(each -> each.toString().endsWith(".xd")).toList()) {
                 try (RandomAccessFile each = new RandomAccessFile(file.toFile(), "rw")) {
@@ -246,7 +253,7 @@ class DamagedFilesTest {
                 assertThat(client.get(bytes(key)).value()).as(key).isEqualTo(value));
     }
 
-    /** The file with which every start begins to read the tables. */
+    /** Returns the oldest table file, which the node reads first on every startup. */
     private static Path oldest(Path env) throws IOException {
         try (Stream<Path> files = Files.list(env)) {
             return files.filter(file -> file.toString().endsWith(".xd"))
@@ -255,7 +262,13 @@ class DamagedFilesTest {
         }
     }
 
-    /** @param command that the node names; empty: it needs none */
+    /**
+     * Corrupts files of node 3, repairs the node as its error message instructs, and verifies that it serves all values
+     * again.
+     *
+     * @param command the repair command that the error message must name, or an empty string if the node must start
+     *     without a repair
+     */
     private void mend(String command, Damage damage, Path... files) throws Exception {
         cluster.stop(3);
         put(1);
@@ -280,7 +293,7 @@ class DamagedFilesTest {
         try (RawClient asking = RawClient.to(cluster.node(3))) {
             for (Map.Entry<String, byte[]> each : values.entrySet()) {
                 Request read = new Request.ReadAs(new Request.Get(bytes(each.getKey())), HERE);
-                Response answer = await().atMost(Duration.ofSeconds(30)) // A busy machine may elect another leader.
+                Response answer = await().atMost(Duration.ofSeconds(30)) // On a busy machine, a leader election may be in progress.
                         .until(() -> asking.call(read), found -> !isTooOld(found));
                 assertThat(answer).as("%s after %s", each.getKey(), files[0]).isInstanceOf(Response.Value.class);
                 assertThat(((Response.Value) answer).value()).isEqualTo(each.getValue());

@@ -19,7 +19,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
 
-/** A node that stops in order while clients by HTTP and RESP send one request after the other, and wait for no answer. */
+/**
+ * Tests the graceful shutdown of a node while HTTP and RESP clients keep pipelining requests without waiting for
+ * responses.
+ */
 final class DismissedGuestsTest {
     private static final int KEYS = 8;
 
@@ -56,7 +59,7 @@ final class DismissedGuestsTest {
         return IntStream.range(0, KEYS).mapToObj(i -> prefix + i);
     }
 
-    /** Of the values of all these keys. */
+    /** Returns the total length of the values of all test keys with the given prefix. */
     private static long length(Jedis jedis, String prefix) {
         return keys(prefix).mapToLong(jedis::strlen).sum();
     }
@@ -72,7 +75,11 @@ final class DismissedGuestsTest {
         return new Jedis(node.host(), node.port(), 20_000);
     }
 
-    /** Sends the same again and again until the node closes. @return all answers */
+    /**
+     * Sends the same request repeatedly until the node closes the connection.
+     *
+     * @return a future that completes with all responses received
+     */
     private static CompletableFuture<String> flood(Topology.Node node, String request) {
         RawClient client;
         try {
@@ -99,7 +106,7 @@ final class DismissedGuestsTest {
                 client.sendBytes(bytes);
             }
         } catch (IOException closed) {
-            assertThat(closed).isNotNull(); // As it should be.
+            assertThat(closed).isNotNull(); // Expected: the node has closed the connection.
         }
     }
 }

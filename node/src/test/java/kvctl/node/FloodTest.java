@@ -34,7 +34,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** More connections than a node has memory for: it stays within its bounds, and others are served meanwhile. */
+/**
+ * Tests that a node's memory use stays bounded under a flood of connections, and that other clients are still served.
+ */
 @Timeout(600)
 class FloodTest {
     private static final int CONNECTIONS = 4 * UnauthenticatedConnections.MAX;
@@ -45,7 +47,7 @@ class FloodTest {
     private static Path certs;
     private static TestCluster cluster;
 
-    /** Without TLS. */
+    /** A second cluster that does not use TLS. */
     private static TestCluster plain;
 
     @BeforeAll
@@ -93,7 +95,7 @@ class FloodTest {
                 socket.getOutputStream().write(said);
             }
             await().atMost(Duration.ofSeconds(20)).until(() -> cluster.strangers(1) == UnauthenticatedConnections.MAX);
-            // Handshakes go on, and what they leave behind counts until the next collection.
+            // TLS handshakes are still in progress, and their garbage counts as used memory until the next GC.
             await().atMost(Duration.ofSeconds(20)).until(() -> usedBytes() - before < 32 << 20);
             try (KvClient client = cluster.client(20_000)) {
                 client.put("k", "v");
@@ -107,7 +109,9 @@ class FloodTest {
         await().atMost(Duration.ofSeconds(20)).until(() -> cluster.strangers(1) == 0);
     }
 
-    /** It may also be what is left of a handshake that the node broke off to have room for others. */
+    /**
+     * A corrupt handshake can also result from the node aborting the handshake to free a slot for other connections.
+     */
     @Test
     void A1_aClientWhoseHandshakeWasDamagedTriesAgain() throws Exception {
         int port = cluster.node(1).port();
@@ -122,7 +126,7 @@ class FloodTest {
                         CompletableFuture.runAsync(() -> pass(client, node, false));
                         CompletableFuture.runAsync(() -> pass(node, client, isFirst));
                     } catch (IOException e) {
-                        return; // The test is over.
+                        return; // The test has finished and closed the server socket.
                     }
                 }
             });
@@ -138,7 +142,11 @@ class FloodTest {
         }
     }
 
-    /** @param damaged a bit of the last byte is flipped of each part, which is sealed already */
+    /**
+     * Copies bytes from one socket to the other until either is closed.
+     *
+     * @param corrupt whether to flip a bit in the last byte of each chunk, which TLS has already integrity-protected
+     */
     private static void pass(Socket from, Socket to, boolean damaged) {
         byte[] bytes = new byte[16 << 10];
         try (from;
@@ -150,11 +158,11 @@ class FloodTest {
                 to.getOutputStream().write(bytes, 0, read);
             }
         } catch (IOException e) {
-            return; // One of them has closed.
+            return; // One of the two sockets was closed.
         }
     }
 
-    /** Of HTTP and RESP: a client that has not asked anything yet is a stranger. */
+    /** An HTTP or RESP connection counts as unauthenticated until it has sent a complete request. */
     @Test
     void A1_aFloodOfBegunRequestsLeavesRoomForWholeOnes() throws Exception {
         List<RawClient> flood = new ArrayList<>();
@@ -177,7 +185,10 @@ class FloodTest {
         }
     }
 
-    /** A supervisor that restarts sick nodes asks a busy one, too; and no client gets more than that by it. */
+    /**
+     * Health checks must succeed on a busy node, or a supervisor would restart it. A client must not be able to use
+     * this exemption for any other request.
+     */
     @Test
     void A1_healthIsToldWhenAllConnectionsAreTaken() throws Exception {
         List<Socket> taken = new ArrayList<>();
@@ -211,7 +222,7 @@ class FloodTest {
     @Test
     void A1_largeFramesThatDoNotEndCostABoundedAmount() throws Exception {
         byte[] begun = new byte[6 << 20];
-        begun[1] = (byte) 0xF0; // 15 MiB are to come.
+        begun[1] = (byte) 0xF0; // The frame header announces a 15 MiB body.
         List<RawClient> flood = new ArrayList<>();
         try {
             for (int i = 0; i < 12; i++) {
@@ -223,10 +234,11 @@ class FloodTest {
                     assertThat(i).as("there is room for some").isGreaterThan(1);
                 }
             }
+            // The node may still be rejecting the last of the frames.
             await().until(() -> ((PooledByteBufAllocator) Server.ALLOCATOR)
                             .metric()
                             .usedDirectMemory()
-                    < 2 * InboundConnection.UNFINISHED_BYTES); // The node may be refusing the last of them still.
+                    < 2 * InboundConnection.UNFINISHED_BYTES);
             try (KvClient client = plain.client(20_000)) {
                 client.put("k", "v");
             }
