@@ -48,7 +48,10 @@ import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.SslOptions;
 
-/** Two nodes with certificates and tokens: clients that belong there get in, and all others are told why not in one line. */
+/**
+ * Tests TLS and token authentication on a two-node cluster. Authorized clients are served, and all others are rejected
+ * with a one-line reason.
+ */
 @Timeout(600)
 class GuardedNodeTest {
     private static final List<String> HERE = List.of("127.0.0.1", "localhost");
@@ -105,7 +108,10 @@ class GuardedNodeTest {
         return refused;
     }
 
-    /** The files of one folder over those of another. */
+    /**
+     * Creates a certificate directory that combines the CA certificate from one directory with the client certificate
+     * and key from another.
+     */
     private static Path mixed(String name, Path authority, Path client) throws IOException {
         Path folder = Files.createDirectories(directory.resolve(name));
         Files.copy(authority.resolve("ca.pem"), folder.resolve("ca.pem"));
@@ -150,7 +156,7 @@ class GuardedNodeTest {
         }
     }
 
-    /** The trust of clients in Java: in our authority and no other. */
+    /** Returns TLS options for Java clients that trust only the test cluster's certificate authority. */
     private static SslOptions trustingOurs() throws Exception {
         KeyStore known = KeyStore.getInstance("PKCS12");
         known.load(null, null);
@@ -198,7 +204,10 @@ class GuardedNodeTest {
         }
     }
 
-    /** A supervisor that restarts sick nodes has neither a token nor a certificate, and may know the node by any name. */
+    /**
+     * Health endpoints need no credentials, because a supervisor that restarts unhealthy nodes has neither a token nor
+     * a certificate and may use any host name for the node.
+     */
     @Test
     void healthIsToldToAnybodyAndNothingElse() throws Exception {
         HttpClient http = HttpClient.newBuilder()

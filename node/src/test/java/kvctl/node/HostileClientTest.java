@@ -32,10 +32,16 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.LoggerFactory;
 
-/** Bytes from the port may be anything; the node answers in one line, closes, and goes on (HAZARDS A6). */
+/**
+ * Tests that a node survives arbitrary input on its port: it responds with a one-line error, closes the connection and
+ * keeps serving other clients (HAZARDS A6).
+ */
 @Timeout(600)
 class HostileClientTest {
-    /** Short for a test, long for a client that a busy machine lets stand still before it says its hello. */
+    /**
+     * The node's timeout for stalled clients. It is short enough for a test, but long enough for a client that a busy
+     * machine delays before it sends its hello.
+     */
     private static final long PATIENCE_MS = 5_000;
 
     @TempDir
@@ -121,7 +127,10 @@ class HostileClientTest {
         }
     }
 
-    /** All at once, since that takes its time: nothing at all, half a hello, and half a frame after it. */
+    /**
+     * Covers three cases at once, because each has to wait for a timeout: sending nothing, half a hello, and half a
+     * frame after the hello.
+     */
     @Test
     void A6_whoStopsInTheMiddleIsClosedAndWhoIsIdleStays() throws Exception {
         try (RawClient idle = client();
@@ -137,7 +146,8 @@ class HostileClientTest {
                             Frame.Failure.class,
                             failure -> assertThat(failure.message()).contains("begun and not ended"));
             assertThat(half.readToEnd()).isEmpty();
-            // The half frame was closed for its silence; the idle connection is older and was not.
+            // The connection that sent half a frame has timed out. The idle connection is older, but must still be
+            // open.
             assertThat(idle.call(new Request.GetMap())).isInstanceOf(Response.MapReply.class);
             assertThat(silent.sendAllAndRead("PING\r\n"))
                     .as("who took time to type")
@@ -293,7 +303,8 @@ class HostileClientTest {
             other.put(bytes("big"), new byte[1 << 20]);
             other.put("alive", "1");
             long[] asked = {0};
-            // Again and again: what the system's own buffers take does not stay in the node's.
+            // Keep sending requests, because the responses that fit in the kernel's socket buffers do not stay queued
+            // in the node.
             await().atMost(Duration.ofSeconds(30)).until(() -> {
                 for (int i = 0; i < 50; i++) {
                     asked[0] = slow.ask(new Request.Get(bytes("big")), 60_000);

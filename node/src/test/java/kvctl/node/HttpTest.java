@@ -33,7 +33,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** HTTP of real nodes: n1 to n3 hold g1, n4 alone g2. */
+/** Tests the HTTP API against real nodes. Group g1 is replicated on n1 to n3, and group g2 is only on n4. */
 final class HttpTest {
     @TempDir
     static Path directory;
@@ -59,7 +59,7 @@ final class HttpTest {
         cluster.close();
     }
 
-    /** A key of a shard that the group has. */
+    /** Returns a key that belongs to one of the given group's shards. */
     private static String keyOf(int groupId) {
         ShardMap map = cluster.topology.shardMap();
         return IntStream.iterate(0, i -> i + 1)
@@ -87,7 +87,7 @@ final class HttpTest {
         return new String(send(FOLLOWING, "GET", uri(nodeId, path), null).body(), UTF_8);
     }
 
-    /** What comes to bytes as they are, until the node closes. */
+    /** Sends a raw request to n1 and returns everything received until the node closes the connection. */
     private static String raw(String request) throws IOException {
         try (RawClient client = new RawClient(cluster.node(1))) {
             client.sendBytes(request.getBytes(ISO_8859_1));
@@ -95,10 +95,14 @@ final class HttpTest {
         }
     }
 
-    /** Who has not heard of a new leader yet asks around itself. */
+    /**
+     * Waits until every node redirects requests to the current leaders. A node that does not know a new leader yet
+     * searches for it and handles the request itself.
+     */
     private static void awaitSentToLeaders() {
         await().atMost(Duration.ofSeconds(40))
-                .ignoreExceptionsInstanceOf(IOException.class) // Of a connection that a stopped node had.
+                // A pooled connection to a node that has been stopped can fail.
+                .ignoreExceptionsInstanceOf(IOException.class)
                 .untilAsserted(HttpTest::assertSentToLeaders);
     }
 
@@ -192,7 +196,8 @@ final class HttpTest {
             send(FOLLOWING, "POST", uri(3, "/set"), body.getKey().getBytes(UTF_8), "Content-Type", form);
             assertThat(get(1, "/get?key=form")).isEqualTo(body.getValue());
         }
-        for (String text : List.of("just text", "https://localhost/?id=7&value=3#top")) { // What `curl -d` sends.
+        for (String text : List.of("just text", "https://localhost/?id=7&value=3#top")) {
+            // `curl -d` sends plain text with the content type of a form.
             send(FOLLOWING, "POST", uri(3, "/set?key=form"), text.getBytes(UTF_8), "Content-Type", form);
             assertThat(get(1, "/get?key=form")).isEqualTo(text);
         }
@@ -218,7 +223,10 @@ final class HttpTest {
         assertThat(get(1, "/get?key=form")).isEqualTo("value=raw");
     }
 
-    /** Who got no answer sends the same again, by any way in. */
+    /**
+     * A client that got no response resends the same request. The request id must deduplicate it, whichever route
+     * carries the id.
+     */
     @Test
     void E1_aRepeatedAppendHappensOnceByEveryWayIn() throws Exception {
         String[] form = {"Content-Type", "application/x-www-form-urlencoded"};
@@ -288,7 +296,7 @@ final class HttpTest {
         assertThat(less.statusCode()).isEqualTo(202);
     }
 
-    /** What a browser sends for the forms of the node's page. */
+    /** Sends the requests that a browser would send for the forms on the node's home page. */
     @Test
     void formsOfThePageWorkWhoeverLeads() throws Exception {
         Pattern form = Pattern.compile("<form action=\"(/\\w+)\"( method=\"post\")?>"
@@ -425,7 +433,7 @@ final class HttpTest {
                 .isEqualTo(405);
     }
 
-    /** As {@code curl -N} and the node's own page read it. */
+    /** Reads the event stream in the same way as {@code curl -N} and the node's home page. */
     @Test
     void whatANodeSeesIsToldAsItHappens() throws Exception {
         HttpRequest events = HttpRequest.newBuilder(uri(1, "/v1/events")).build();
@@ -435,7 +443,7 @@ final class HttpTest {
             Iterator<String> told = lines.iterator();
             assertThat(next(told, "data: {\"nodeId\":1,")).contains("\"kind\":\"", "\"role\":\"");
             String later;
-            do { // Until nothing new happens; what was told does not come again.
+            do { // Read until an update has no new events. Events that were already sent are not repeated.
                 later = next(told, "data: {\"nodeId\":1,");
             } while (!later.endsWith(",\"events\":[]}"));
             long writes = sum(later);

@@ -24,7 +24,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Keys that end, counters, transactions, conditions and watches by HTTP: n1 holds g1, n2 holds g2. */
+/**
+ * Tests TTLs, counters, transactions, conditional requests and watches over HTTP. Group g1 is on n1, and group g2 is on
+ * n2.
+ */
 final class HttpTxnTest {
     @TempDir
     static Path directory;
@@ -180,7 +183,7 @@ final class HttpTxnTest {
         return answer.body();
     }
 
-    /** The lines of the next event. */
+    /** Returns the lines of the next server-sent event, skipping blocks that have no event name. */
     private static List<String> next(Iterator<String> lines) {
         List<String> event = new ArrayList<>();
         for (String line = lines.next(); !line.isEmpty(); line = lines.next()) {
@@ -217,7 +220,7 @@ final class HttpTxnTest {
         assertThat(raw("Host: other.example\r\n")).startsWith("HTTP/1.1 403");
     }
 
-    /** The answer to a read of a key that n2 leads. */
+    /** Sends n1 a read with the given headers, for a key whose leader is n2, and returns the raw response. */
     private static String raw(String headers) throws IOException {
         try (RawClient client = new RawClient(cluster.node(1))) {
             client.sendBytes(

@@ -22,7 +22,10 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Writes of clients that follow no redirect, as most programs are written: n1 and n2 hold g1, n3 alone g2. */
+/**
+ * Tests HTTP writes from clients that do not follow redirects, which is true of most programs. Group g1 is on n1 and
+ * n2, and group g2 is only on n3.
+ */
 final class HttpWritesTest {
     @TempDir
     static Path directory;
@@ -56,7 +59,7 @@ final class HttpWritesTest {
         return send(request(1, "/get?route=proxy&key=" + key));
     }
 
-    /** Keys of both groups, so that each node is asked for one that it does not lead. */
+    /** Uses keys of both groups, so that every node receives a write for a group that it does not lead. */
     @Test
     void anyNodeTakesAWriteWhoseBodyCanBeSentOnce() throws Exception {
         for (int nodeId = 1; nodeId <= 3; nodeId++) {
@@ -81,7 +84,10 @@ final class HttpWritesTest {
         assertThat(get("foreign")).startsWith("404 ");
     }
 
-    /** {@code curl -C 6 -T FILE} sends the rest of the file only, and some clients compress what they send. */
+    /**
+     * {@code curl -C 6 -T FILE} sends only the remainder of the file, and some clients compress the body. Neither body
+     * may be stored as the value.
+     */
     @Test
     void aBodyThatIsNotTheWholeValueAsItIsChangesNothing() throws Exception {
         assertThat(send(request(1, "/v1/kv/whole").PUT(BodyPublishers.ofString("Hello World"))))
@@ -137,7 +143,7 @@ final class HttpWritesTest {
                 .waitFor();
     }
 
-    /** Browsers fetch links, and what is half typed as an address, before anybody wants it. */
+    /** Browsers prefetch links and partially typed URLs before the user has decided to open them. */
     @Test
     void whatABrowserFetchesAheadChangesNothing() throws Exception {
         assertThat(send(request(1, "/set?key=ahead&value=1"))).isEqualTo("200 ok");
@@ -185,7 +191,7 @@ final class HttpWritesTest {
         return response.headers().firstValue("ETag").orElseThrow();
     }
 
-    /** As tools repeat a request by themselves: the same bytes, perhaps to another node. */
+    /** Simulates tools that retry a request automatically by sending the same bytes, possibly to another node. */
     @Test
     void E1_aClientMayNameAWriteBeforeItsFirstTry() throws Exception {
         for (String key : new String[] {"named1", "named2"}) {
