@@ -32,11 +32,14 @@ import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
-/** Clients that speak HTTP or RESP and give up while a group has no majority: n1 is asked. */
+/**
+ * Tests timeouts of HTTP and RESP requests, mostly while a group has no quorum. Clients connect to n1 unless a test
+ * chooses another node.
+ */
 final class ImpatientGuestsTest {
     private static final int PATIENCE_MS = 700;
 
-    /** Keys of the group on n2. */
+    /** Keys with the hash tag {0} belong to group g2, which has a replica on n2. */
     private static final String COUNTER = "{0}counter";
 
     private static final String LOG = "{0}log";
@@ -92,7 +95,8 @@ final class ImpatientGuestsTest {
         try (Jedis jedis = jedis(4000)) {
             assertThatThrownBy(() -> {
                         while (true) {
-                            jedis.append(LOG, "."); // Its leader may have been n2.
+                            // Retried until it fails, because n2 may have been the group's leader.
+                            jedis.append(LOG, ".");
                         }
                     })
                     .hasMessageMatching("(?s)(UNKNOWN|CLUSTERDOWN) .*");
@@ -115,7 +119,9 @@ final class ImpatientGuestsTest {
         }
     }
 
-    /** The write is lost on its way to n2, or its answer on the way back. */
+    /**
+     * Depending on the direction of the cut, either the write is lost before it reaches n2, or its response is lost.
+     */
     @ParameterizedTest
     @ValueSource(strings = {"cut n1>n2", "cut n2>n1"})
     void E13_nothingOvertakesAWriteWithAnUnknownOutcome(String cut) throws Exception {
@@ -149,7 +155,7 @@ final class ImpatientGuestsTest {
     void E10_whatWasDoneToSomeKeysIsNotJustRefused() throws Exception {
         start("{ g1: [n1], g2: [n2] }", "1s");
         String far = "{0}far";
-        String near = "{3}near"; // of the group on n1
+        String near = "{3}near"; // This key belongs to the group on n1.
         try (Jedis jedis = jedis(20_000)) {
             cluster.stop(2);
             assertThatThrownBy(() -> jedis.set(far, "2")).hasMessageStartingWith("CLUSTERDOWN ");
@@ -164,8 +170,8 @@ final class ImpatientGuestsTest {
     }
 
     /**
-     * The leader does not know at once that it is alone: it takes the write, and reads are refused for that when it
-     * knows.
+     * A leader does not notice immediately that it has lost its quorum. Until then it accepts writes, whose outcome is
+     * unknown. Afterwards it rejects reads and reports the missing quorum.
      */
     @Test
     void withoutAQuorumReadsFailAndWritesAreUnknownOrFail() throws Exception {
@@ -184,8 +190,9 @@ final class ImpatientGuestsTest {
                 .build();
         CompletableFuture<HttpResponse<String>> safe = http.sendAsync(named, HttpResponse.BodyHandlers.ofString());
         HttpResponse<String> write = http.send(put, HttpResponse.BodyHandlers.ofString());
-        assertThat(write.statusCode()).isIn(424, 503); // It may have noticed already.
-        if (write.statusCode() == 424) { // Tools repeat other codes by themselves.
+        assertThat(write.statusCode()).isIn(424, 503); // The leader may already have noticed that it has no quorum.
+        if (write.statusCode() == 424) {
+            // An unknown outcome is reported as 424, because tools automatically retry on other status codes.
             assertThat(write.body())
                     .startsWith("Unknown outcome: ")
                     .contains("request-id="
@@ -202,7 +209,10 @@ final class ImpatientGuestsTest {
         });
     }
 
-    /** Each change waits for the one before it, and all came at once: together they take longer than one may. */
+    /**
+     * All writes arrive at once and each waits for the previous one, so the pipeline as a whole takes longer than the
+     * timeout for one request.
+     */
     @Test
     void aLongPipelineThatGoesOnIsNotLate() throws Exception {
         start("{ g1: [n1], g2: [n2] }", "1s");
@@ -211,7 +221,7 @@ final class ImpatientGuestsTest {
         }
         await().atMost(Duration.ofSeconds(60))
                 .untilAsserted(
-                        () -> { // A busy machine stands still for longer.
+                        () -> { // Retried because a busy machine can pause the node for longer than the timeout.
                             try (RawClient client = new RawClient(cluster.node(1))) {
                                 assertThat(client.sendAllAndRead("incr {3}counter\r\n".repeat(120))
                                                 .lines())
@@ -250,7 +260,10 @@ final class ImpatientGuestsTest {
         }
     }
 
-    /** A leader is needed until it hands over, and a request may have more time than the node that stops. */
+    /**
+     * A stopping leader must keep serving until it has transferred leadership, and a request's timeout may be longer
+     * than the node's shutdown timeout.
+     */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void A4_aNodeThatStopsServesOthersMeanwhileAndLeavesNoRequestWithoutAnAnswer(boolean encrypted) throws Exception {
@@ -259,7 +272,8 @@ final class ImpatientGuestsTest {
         if (encrypted) {
             List<String> here = List.of("127.0.0.1", "localhost");
             new Certificates(certs, LocalDateTime.now().minusMinutes(5), 5).make(Map.of("n1", here));
-            Files.copy(certs.resolve("n1.pem"), certs.resolve("n2.pem")); // Both are here.
+            // Both nodes run on localhost, so they can share a certificate.
+            Files.copy(certs.resolve("n1.pem"), certs.resolve("n2.pem"));
             Files.copy(certs.resolve("n1-key.pem"), certs.resolve("n2-key.pem"));
         }
         start("{ g1: [n1], g2: [n2] }", "60s" + (encrypted ? "\ntls: " + certs : ""), credentials);
@@ -296,7 +310,7 @@ final class ImpatientGuestsTest {
         return new Jedis(cluster.node(1).host(), cluster.node(1).port(), timeoutMs);
     }
 
-    /** One letter, by HTTP. */
+    /** Appends one character to the test key over HTTP and expects the write to succeed. */
     private void append(int timeoutMs) throws IOException, InterruptedException {
         assertThat(http.send(appending(timeoutMs), HttpResponse.BodyHandlers.ofString())
                         .statusCode())

@@ -38,7 +38,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Values of the maximum size on the output paths of a node process that has the default heap. */
+/**
+ * Tests that a node process with the default heap size can deliver maximum-size values through reads, watches,
+ * subscriptions and scans.
+ */
 @Timeout(600)
 class LargeValuesTest {
     private static final int TIMEOUT_MS = 60_000;
@@ -126,7 +129,7 @@ class LargeValuesTest {
             assertThat(Arrays.equals(nextValue(healthy), value)).isTrue();
             assertThat(get("/v1/kv/small", "")).startsWith("HTTP/1.1 200");
         }
-        // Each of these holds a different value, so they cannot all stay within the budget.
+        // Each of these stalled watchers buffers a different value, so together they exceed the node's memory budget.
         for (int i = 0; i < 5; i++) {
             watch("own" + i);
             put("own" + i, largest(0));
@@ -267,7 +270,10 @@ class LargeValuesTest {
         client.txn(Txn.of(Txn.Write.put(bytes(key), value)));
     }
 
-    /** Sends a request on a new connection whose small receive buffer makes the node hold what is not read. */
+    /**
+     * Sends a request on a new connection and returns the response stream. The connection's small receive buffer forces
+     * the node to buffer whatever the test does not read.
+     */
     private InputStream send(String request) throws IOException {
         Socket socket = new Socket();
         sockets.add(socket);

@@ -10,6 +10,7 @@ import kvctl.storage.StorageException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests that a storage error at startup names the build of kvctl that last opened the data directory. */
 final class LastBuildTest {
     private final StorageException failure = new StorageException("use the newer release");
 

@@ -27,7 +27,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Broken links between three real nodes, the same for all tests, with heartbeats and clients going on. */
+/**
+ * Tests injected network faults between three real nodes while heartbeats and client requests continue. All tests share
+ * one cluster.
+ */
 @Timeout(600)
 class LinkFaultsTest {
     private static final long PATIENT_MS = 20_000;
@@ -90,14 +93,14 @@ class LinkFaultsTest {
         return await().atMost(Duration.ofMinutes(3)).pollInterval(Duration.ofMillis(10));
     }
 
-    /** A writer that goes on until the end of the test. */
+    /** Starts a background writer that runs until the test ends. */
     private void startLoad() {
         load = CompletableFuture.runAsync(() -> {
             while (!enough.get()) {
                 try {
                     client.put("load", Long.toString(written.get()));
                 } catch (KvException e) {
-                    continue; // Nobody leads just now.
+                    continue; // There is no leader at the moment.
                 }
                 written.incrementAndGet();
             }
@@ -114,8 +117,9 @@ class LinkFaultsTest {
     }
 
     /**
-     * Waits for a time without elections that is longer than a deaf replica's patience. A busy machine brings elections
-     * of its own, but who could depose a leader while he is deaf would do so all the time.
+     * Waits for a period without elections that is longer than the election timeout of a replica that receives no
+     * messages. A busy machine causes occasional elections, but if such a replica could depose the leader, it would do
+     * so continually.
      */
     private void awaitNoElections() {
         long[] last = {0};
@@ -146,7 +150,8 @@ class LinkFaultsTest {
         }
         awaitWrites(40);
         breaker.awaitLink(to, from);
-        wires.breakOff(to, from); // Now it has to be dialled anew, by a hello that is not answered.
+        // The reverse connection must now be reopened, and its hello gets no response across the cut.
+        wires.breakOff(to, from);
         soon().until(() -> wires.open(to, from) > 0);
         breaker.awaitLink(to, from);
         awaitWrites(40);
@@ -201,12 +206,12 @@ class LinkFaultsTest {
 
     @Test
     void A10_theReceiverAloneKeepsOutWhatASenderThatWasNotToldSends() throws Exception {
-        // Nor does it hear the third one, which may lead by now.
+        // Also cut the link from the third node, which may have become the leader by now.
         breaker.injectAt(follower, 0, "f1", "cut " + link(leader, follower), "cut " + link(third, follower));
         long before = breaker.probe(leader, follower);
         startLoad();
         awaitWrites(20);
-        soon().until(() -> breaker.hits(follower, "f1") > 3); // it dials again and again
+        soon().until(() -> breaker.hits(follower, "f1") > 3); // The sender keeps reconnecting.
         breaker.awaitLink(follower, leader);
         for (int i = 0; i < 10; i++) {
             breaker.probe(leader, follower);
@@ -228,20 +233,23 @@ class LinkFaultsTest {
         startLoad();
         long back = wires.sent(follower, leader);
         awaitWrites(20);
-        // The other one dials, says its hello and is not answered.
+        // The follower reconnects and sends its hello, but gets no response.
         soon().until(() -> wires.sent(follower, leader) > back);
         awaitWrites(20);
         assertThat(wires.sent(leader, follower)).isEqualTo(sent);
     }
 
-    /** Before any time that is waited for is over, if the machine is not busy just then. */
+    /**
+     * Links must recover without waiting for a timeout or backoff to elapse. The test retries, because a busy machine
+     * can delay the recovery.
+     */
     @Test
     void aHealRestoresAtOnce() {
         soon().until(() -> {
             breaker.inject("f1", "cut " + link(leader, follower), "cut " + link(follower, leader));
             soon().pollInterval(Duration.ofMillis(50))
                     .until(
-                            () -> { // long enough for all back-off there is
+                            () -> { // Keep the link cut long enough for the reconnect backoff to reach its maximum.
                                 breaker.probe(leader, follower);
                                 return breaker.hits(leader, "f1") > 20;
                             });
@@ -335,7 +343,7 @@ class LinkFaultsTest {
             for (int i = 0; i < 40; i++) {
                 sent.add(breaker.probe(follower, third));
             }
-            // What is sent behind them and arrives shows that they had their chance.
+            // Once a later probe has arrived, each earlier probe has either arrived or been dropped.
             breaker.awaitLink(follower, third);
             List<Long> there = breaker.arrived(follower, third);
             arrived += (int) sent.stream().filter(there::contains).count();
@@ -374,7 +382,10 @@ class LinkFaultsTest {
         assertThat(client.get("log")).isEqualTo(expected.toString());
     }
 
-    /** In either direction: the frame is not taken, its connection is closed, and another one is made. */
+    /**
+     * In either direction, the receiver rejects the corrupt frame and closes the connection, and a new connection is
+     * opened.
+     */
     @Test
     void A6_aFlippedBitBetweenPeersClosesTheConnectionAndIsNeverApplied() throws Exception {
         startLoad();

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Three nodes that keep everything but their promises in memory: {@code storage: memory}. */
+/** Tests a three-node cluster with {@code storage: memory}, in which nodes persist only their Raft hard state. */
 @Timeout(600)
 class MemoryNodesTest {
     @TempDir
@@ -40,7 +40,10 @@ class MemoryNodesTest {
         assertThat(cluster.fatal).isEmpty();
     }
 
-    /** Each of them once, so that in the end nobody has what he had when it was written. */
+    /**
+     * Restarts every node once, so that in the end no node holds the copy of the data that was originally written to
+     * it.
+     */
     @Test
     void D4_eachRestartsAndNothingIsLost() throws Exception {
         start("snapshot: { entries: 50 }");
@@ -61,7 +64,10 @@ class MemoryNodesTest {
         }
     }
 
-    /** One that remembers and two that have forgotten: if they voted, they would elect somebody who lacks the value. */
+    /**
+     * One replica keeps its log while the other two lose theirs. If those two could vote, they could elect a leader
+     * that does not have the value.
+     */
     @Test
     void D4_whoHasForgottenDoesNotVote() throws Exception {
         start("faults: false");
@@ -69,7 +75,7 @@ class MemoryNodesTest {
         int leader = cluster.awaitLeader(1);
         int first = leader % 3 + 1;
         int second = first % 3 + 1;
-        await().atMost(Duration.ofSeconds(20)) // Who never had anything has nothing to forget.
+        await().atMost(Duration.ofSeconds(20)) // Wait until the follower has the data, because a replica that never had any has nothing to lose.
                 .until(() -> cluster.replica(first, 1).lastApplied()
                         >= cluster.replica(leader, 1).commitIndex());
         cluster.stop(first);
@@ -110,7 +116,10 @@ class MemoryNodesTest {
         assertThat(client.get("a")).isEqualTo("1");
     }
 
-    /** What is said to the first write that finds no room; others may have taken too long, or met an election. */
+    /**
+     * Writes until a write is rejected because memory is full, and returns that error, or null if there is none. Other
+     * failures, such as timeouts and elections, are ignored.
+     */
     private static KvException firstRefusal(KvClient client, byte[] value) {
         for (int i = 10; i < 200; i++) {
             try {

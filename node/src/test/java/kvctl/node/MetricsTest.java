@@ -15,7 +15,7 @@ import kvctl.protocol.Vitals;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What real nodes tell of their groups, their links and their machine. */
+/** Tests the metrics that real nodes report about their groups, their peer connections and their host. */
 final class MetricsTest {
     private static final String CAN_LOSE = "kvctl_group_can_lose{group=\"g1\"} ";
     private static final long PATIENCE_MS = 60_000;

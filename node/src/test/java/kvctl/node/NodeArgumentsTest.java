@@ -8,7 +8,7 @@ import kvctl.node.auth.Access;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.Test;
 
-/** What becomes of the topology when the process was told more than it has. */
+/** Tests how a node's command-line arguments override and extend its topology. */
 class NodeArgumentsTest {
     private static final String TEXT =
             "{ cluster: c, nodes: { n1: { host: db1 }, n2: { host: db2 } }, groups: { g1: [n1, n2] } }";
@@ -39,7 +39,10 @@ class NodeArgumentsTest {
         }
     }
 
-    /** Else it would take itself for one that began the cluster, with votes that it never had. */
+    /**
+     * If the flag were lost, the node would consider itself a founding member of the cluster, with voting rights that
+     * it never had.
+     */
     @Test
     void M11_aNodeThatCameLaterIsThatAtAnyAddress() {
         String text = TEXT.replace("host: db1", "host: db1, added: true");

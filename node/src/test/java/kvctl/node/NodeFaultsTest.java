@@ -29,7 +29,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Disks and clocks of three real nodes, the same for all tests, under faults, and the clients that may ask for them. */
+/**
+ * Tests injected disk and clock faults on three real nodes, and the validation of fault injection requests. The tests
+ * share one cluster.
+ */
 @Timeout(600)
 class NodeFaultsTest {
     private static final long PATIENT_MS = 20_000;
@@ -90,7 +93,7 @@ class NodeFaultsTest {
         assertThat(breaker.list(leader)).isEmpty();
     }
 
-    // ---- rights
+    // ---- permissions and validation
 
     @Test
     void A10_aNodeThatIsToldNotToObeysNoFault() throws Exception {
@@ -156,7 +159,7 @@ class NodeFaultsTest {
         assertThat(breaker.list(leader)).isEmpty();
     }
 
-    // ---- a client beside another node
+    // ---- clients co-located with a node
 
     @Test
     void aClientThatIsCutOffFromTheLeaderFindsNoWayAndOneBesideTheLeaderDoes() throws Exception {
@@ -184,7 +187,7 @@ class NodeFaultsTest {
         }
     }
 
-    // ---- disk
+    // ---- disk faults
 
     @Test
     void A11_D13_aSlowDiskSlowsEachSyncAndIsHealedAtOnce() throws Exception {
@@ -192,7 +195,7 @@ class NodeFaultsTest {
         client.put("a", "1");
         soon().until(() -> breaker.hits(leader, "f1") >= 1);
         breaker.inject("f1", "disk n" + leader + " slow 1m");
-        client.put("a", "2"); // any node may lead then
+        client.put("a", "2"); // After this write, any node may be the leader.
         soon().until(() -> breaker.hits(leader, "f1") >= 1);
         long startNanos = System.nanoTime();
         assertThat(breaker.list(leader)).as("it answers though its loop waits").hasSize(1);
@@ -235,7 +238,8 @@ class NodeFaultsTest {
     @Test
     void D12_aFullDiskMakesTheLeaderHandOverAndAllFullOnesRefuseWritesOnly() throws Exception {
         breaker.inject("f1", "disk n" + leader + " full");
-        client.put("a", "1"); // by the full one, if it came in before the look at the disk
+        // The leader with the full disk still handles this write if it arrives before the next disk space check.
+        client.put("a", "1");
         soon().until(() -> cluster.awaitLeader(1) != leader);
         for (int nodeId = 1; nodeId <= 3; nodeId++) {
             if (nodeId != leader) {
@@ -255,7 +259,7 @@ class NodeFaultsTest {
         assertThat(client.get("a")).isEqualTo("3");
     }
 
-    // ---- clock
+    // ---- clock faults
 
     @Test
     void C8_noClockThatJumpsOrRunsWrongLosesAWriteOrServesAnOldValue() throws Exception {
@@ -302,7 +306,8 @@ class NodeFaultsTest {
                 .containsExactly(new Fault.ClockRate(leader, 1500), new Fault.SlowDisk(leader, 1));
         soon().until(() -> breaker.list(leader).get(0).ageMs() > list.get(0).ageMs());
         client.put("a", "1");
-        breaker.awaitLink(leader, other); // Or it may have nothing to say, if it does not lead any more.
+        // Send probes over the link, because the node may have no other messages to send if it is no longer the leader.
+        breaker.awaitLink(leader, other);
         soon().until(() -> breaker.hits(leader, "f1") > 0 && breaker.hits(leader, "f2") > 0);
     }
 }

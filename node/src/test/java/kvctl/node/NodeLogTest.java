@@ -15,10 +15,11 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
+/** Tests that logging does not block the calling thread when the log file cannot be written. */
 class NodeLogTest {
     private static final int LINES = 10_000;
 
-    /** In no line. */
+    /** Marks the end of the output. This character does not occur in any log line. */
     private static final char END = 4;
 
     @TempDir
@@ -42,7 +43,10 @@ class NodeLogTest {
         return thread;
     }
 
-    /** The log is a pipe that nobody reads, as a disk that hangs: ten thousand lines are lost rather than waited for. */
+    /**
+     * The log file is a pipe with no reader, which simulates a hung disk. The logger must drop the 10,000 lines rather
+     * than block.
+     */
     @Test
     void C12_whoLogsNeverWaitsForWhoWrites() throws Exception {
         Path pipe = directory.resolve("node.log");
@@ -60,7 +64,7 @@ class NodeLogTest {
             assertThat(logging.isAlive()).as("still logging").isFalse();
             Thread reading = daemon(() -> readToEnd(both));
             NodeLog.close();
-            both.write(END); // While it is read: the pipe may be full still.
+            both.write(END); // Written while the reader thread is running, because the pipe may still be full.
             reading.join();
         }
     }
