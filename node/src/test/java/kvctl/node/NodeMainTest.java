@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A node as a process: its end, its exit code, and the one line it says when it can't start. For a start that is refused, the
- * test's own process is enough.
+ * Tests a node as an operating system process: its shutdown, its exit code, and the one-line error that it prints if it
+ * cannot start. Startup failures are tested inside the test's own JVM.
  */
 @Timeout(600)
 class NodeMainTest {
@@ -59,7 +59,7 @@ class NodeMainTest {
                 .build();
     }
 
-    /** What a node says that does not start. */
+    /** Runs a node that is expected to fail at startup, and returns the lines that it prints to standard error. */
     private List<String> refusal(Path file) throws JoranException {
         PrintStream before = System.err;
         ByteArrayOutputStream said = new ByteArrayOutputStream();
@@ -130,7 +130,7 @@ class NodeMainTest {
         }
     }
 
-    /** As where a system's installer wrote the machine's own name beside 127.0.1.1. */
+    /** Simulates a host whose installer mapped the host name to the loopback address 127.0.1.1 in /etc/hosts. */
     @Test
     void aNodeThatOtherMachinesCannotReachIsOneLineAndExitCode8() throws Exception {
         Files.writeString(topology, """

@@ -11,7 +11,10 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import kvctl.node.topology.Topology;
 
-/** {@link NodeMain} in a process of its own, started as the command line does, but from the test's class path. */
+/**
+ * Runs {@link NodeMain} in a child process. The process is started in the same way as by the CLI, but with the test
+ * class path.
+ */
 final class NodeProcess {
     private final Process process;
     private final Path errors;
@@ -23,7 +26,7 @@ final class NodeProcess {
         this.output = output;
     }
 
-    /** Entry point of the child. */
+    /** Runs the node. This is the entry point of the child process. */
     public static void main(String[] args) {
         String launcher = args.length > 3 ? args[3] : null;
         System.exit(NodeMain.run(new NodeArguments(
@@ -47,12 +50,12 @@ final class NodeProcess {
         return new NodeProcess(process, errors, output);
     }
 
-    /** SIGKILL. */
+    /** Kills the process with SIGKILL and waits for it to exit. */
     void kill() throws InterruptedException {
         process.destroyForcibly().waitFor();
     }
 
-    /** SIGTERM. */
+    /** Requests a graceful shutdown by sending SIGTERM. */
     void terminate() {
         process.destroy();
     }
@@ -74,7 +77,7 @@ final class NodeProcess {
         return process.exitValue();
     }
 
-    /** The stacks of its threads, as the JVM prints it for SIGQUIT. */
+    /** Sends SIGQUIT to the process and returns its standard output, which then includes the JVM's thread dump. */
     private String threads() throws IOException, InterruptedException {
         new ProcessBuilder("kill", "-QUIT", Long.toString(pid())).start().waitFor();
         await().atMost(Duration.ofSeconds(20))
@@ -82,7 +85,7 @@ final class NodeProcess {
         return Files.readString(output);
     }
 
-    /** What came on standard output: its log. */
+    /** Returns the file that captures the node's standard output, which contains its log. */
     Path output() {
         return output;
     }

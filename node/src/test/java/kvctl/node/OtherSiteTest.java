@@ -16,10 +16,16 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A page of another site in a real browser, on the machine where a cluster runs. */
+/**
+ * Tests the protection against cross-site requests (CSRF) by loading another site's page in a real browser on the
+ * machine that runs the cluster.
+ */
 @Tag("slow")
 final class OtherSiteTest {
-    /** All ways for a page to have a request sent; %s is the node. */
+    /**
+     * A page that uses every available mechanism to send a cross-site request. The format argument is the node's
+     * address.
+     */
     private static final String ATTACK = """
             <!doctype html><title>another site</title>
             <img src="http://%1$s/set?key=image&value=1">
@@ -48,7 +54,7 @@ final class OtherSiteTest {
         Path out = directory.resolve("out");
         List<String> command = Chromium.command(
                 directory.resolve("profile"),
-                "--no-sandbox", // Some containers let no user have one.
+                "--no-sandbox", // Some containers do not allow the browser's sandbox.
                 "--virtual-time-budget=3000",
                 "--dump-dom",
                 address);

@@ -7,7 +7,10 @@ import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandler;
 import java.net.http.HttpResponse.BodyHandlers;
 
-/** Requests by HTTP that are sent again after a 503: nothing was done, and a busy machine elects for long. */
+/**
+ * Sends HTTP requests and retries them after status 503. The retry is safe because 503 means that the request had no
+ * effect, and it is needed because elections can take a long time on a busy machine.
+ */
 final class PatientHttp {
     private PatientHttp() {}
 
@@ -20,7 +23,7 @@ final class PatientHttp {
         return answer;
     }
 
-    /** The status and the body. */
+    /** Sends the request and returns the status code and the trimmed body, separated by a space. */
     static String send(HttpClient client, HttpRequest.Builder request) throws IOException, InterruptedException {
         HttpResponse<String> answer = answer(client, request.build(), BodyHandlers.ofString());
         return answer.statusCode() + " " + answer.body().strip();

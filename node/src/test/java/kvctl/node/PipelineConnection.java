@@ -30,7 +30,7 @@ final class PipelineConnection implements AutoCloseable {
         HTTP
     }
 
-    /** The RESP commands for a put. Each takes another path through the node. */
+    /** The RESP commands that can perform a put. Each one exercises a different code path in the node. */
     private enum PutCommand {
         SET,
         SETEX,

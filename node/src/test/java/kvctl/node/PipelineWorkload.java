@@ -16,8 +16,9 @@ import kvctl.node.PipelineConnection.Protocol;
 import kvctl.node.topology.Topology;
 
 /**
- * Clients that send generated pipelines: one RESP and one HTTP client per node. Each connection writes keys of its own, as
- * {@link ConnectionOrder} requires, and reads those of the others. All of them also read and write a few shared keys.
+ * A workload of randomly generated pipelines, sent by one RESP client and one HTTP client per node. Each connection
+ * writes its own keys, as {@link ConnectionOrder} requires, and reads the keys of the other connections. All
+ * connections also read and write a few shared keys.
  */
 final class PipelineWorkload implements AutoCloseable {
     /** The hash tags of a connection's keys. Initially, group g1 owns {3} and g2 owns {0}. */
@@ -55,7 +56,10 @@ final class PipelineWorkload implements AutoCloseable {
         }
     }
 
-    /** Stops the clients and returns their operations, those of each connection in the order sent. */
+    /**
+     * Stops the clients and returns all their operations. The operations of each connection are in the order in which
+     * they were sent.
+     */
     List<Operation> finish() throws ExecutionException, InterruptedException {
         close();
         List<Operation> operations = new ArrayList<>();

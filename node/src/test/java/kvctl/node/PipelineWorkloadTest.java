@@ -26,16 +26,17 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Runs generated RESP and HTTP pipelines against three nodes under faults, and checks linearizability and per-connection order.
- * The seed decides the commands and the faults, but not their timing. {@code -Dkvctl.seed=N} tries another one.
+ * Runs generated RESP and HTTP pipelines against three nodes under faults, and checks linearizability and
+ * per-connection order. The random seed determines the commands and the faults, but not their timing. Use
+ * {@code -Dkvctl.seed=N} to try another seed.
  */
 final class PipelineWorkloadTest {
     private static final String SETTINGS = "{ heartbeat: 50ms, election: 300ms, faults: true }\nanswer_within: 400ms";
 
-    /** Pipelines per client while the cluster is available. */
+    /** The number of pipelines that each client sends in a phase in which the cluster is available. */
     private static final int PIPELINES_PER_PHASE = 20;
 
-    /** Pipelines per client while some commands time out. */
+    /** The number of pipelines that each client sends in a phase in which some commands time out. */
     private static final int PIPELINES_PER_OUTAGE = 2;
 
     @TempDir

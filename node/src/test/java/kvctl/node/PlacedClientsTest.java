@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A client of n1 that counts as being beside n2, and so behind the faults between the two. n1 is the only member of the
- * group, which it therefore leads all the time.
+ * Tests a client that connects to n1 but is treated as co-located with n2, so that network faults between those two
+ * nodes also apply to the client. The group's only member is n1, which is therefore always the leader.
  */
 @Timeout(600)
 class PlacedClientsTest {
@@ -68,7 +68,7 @@ class PlacedClientsTest {
             assertThat(placed.call(put(1, "1"))).isInstanceOf(Response.Written.class);
             breaker.inject("f1", "cut n2>n1");
             placed.ask(put(2, "2"), 30_000);
-            assertThat(sound.call(new Request.Get(bytes("a")))) // It is read behind the other one.
+            assertThat(sound.call(new Request.Get(bytes("a")))) // The node reads this request after the write from the co-located client.
                     .isInstanceOfSatisfying(
                             Response.Value.class,
                             value -> assertThat(value.value()).isEqualTo(bytes("1")));

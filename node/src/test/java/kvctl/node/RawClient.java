@@ -20,7 +20,7 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Tls;
 
-/** One blocking connection that says exactly what a test wants said. */
+/** A blocking, low-level connection to a node that lets a test send arbitrary bytes or frames. */
 final class RawClient implements AutoCloseable {
     private static final int PATIENCE_MS = 30_000;
 
@@ -33,7 +33,11 @@ final class RawClient implements AutoCloseable {
         this(node, null);
     }
 
-    /** @param tls null: not encrypted */
+    /**
+     * Connects to the node without sending a hello.
+     *
+     * @param tls the TLS configuration, or null for an unencrypted connection
+     */
     RawClient(Topology.Node node, Tls tls) throws IOException {
         Socket plain = new Socket();
         plain.connect(new InetSocketAddress(node.host(), node.port()), PATIENCE_MS);
@@ -43,7 +47,7 @@ final class RawClient implements AutoCloseable {
         in = new DataInputStream(socket.getInputStream());
     }
 
-    /** Connected and greeted. */
+    /** Connects to the node and completes the hello handshake. */
     static RawClient to(Topology.Node node) throws IOException, ProtocolException {
         return to(node, Credentials.NONE);
     }
@@ -55,7 +59,10 @@ final class RawClient implements AutoCloseable {
         return client;
     }
 
-    /** As above, of a client that counts as being beside a node; waits for no answer to its hello. */
+    /**
+     * Connects as a client that is treated as co-located with the given node id. Sends the hello, but does not wait for
+     * the response.
+     */
     static RawClient placed(Topology.Node node, int at) throws IOException {
         RawClient client = new RawClient(node);
         client.send(Hello.ofClient("", "test").placedAt(at));
@@ -67,7 +74,10 @@ final class RawClient implements AutoCloseable {
         socket.getOutputStream().flush();
     }
 
-    /** Nothing more will come, but answers are awaited: what {@code nc -N} does at the end of its input. */
+    /**
+     * Sends the text, half-closes the connection, and returns everything received until the node closes its side. This
+     * is what {@code nc -N} does at the end of its input.
+     */
     String sendAllAndRead(String text) throws IOException {
         sendBytes(text.getBytes(StandardCharsets.ISO_8859_1));
         socket.shutdownOutput();
@@ -80,7 +90,7 @@ final class RawClient implements AutoCloseable {
         sendBytes(out.toBytes());
     }
 
-    /** Sends without waiting; returns the correlation id. */
+    /** Sends a request without waiting for the response, and returns the request's correlation id. */
     long ask(Request request, long timeLeftMs) throws IOException {
         lastId++;
         send(new Frame.Ask(lastId, timeLeftMs, request));
@@ -99,7 +109,7 @@ final class RawClient implements AutoCloseable {
         return early.remove(id);
     }
 
-    /** Next frame; fails at the end of the stream. */
+    /** Reads the next frame. Throws an exception at the end of the stream. */
     Frame receive() throws IOException, ProtocolException {
         byte[] header = new byte[Frames.HEADER_BYTES];
         in.readFully(header);
@@ -110,7 +120,7 @@ final class RawClient implements AutoCloseable {
         return Frames.read(whole, header.length, length);
     }
 
-    /** True if not a byte comes for a while. */
+    /** Returns true if no byte arrives within 300 ms and the connection stays open. */
     boolean nothingComes() throws IOException {
         socket.setSoTimeout(300);
         try {
@@ -126,7 +136,7 @@ final class RawClient implements AutoCloseable {
         in.skipNBytes(bytes);
     }
 
-    /** The next line, without its end. */
+    /** Reads the next line and returns it without the line terminator and trailing whitespace. */
     String readLine() throws IOException {
         StringBuilder line = new StringBuilder();
         for (int next = in.readUnsignedByte(); next != '\n'; next = in.readUnsignedByte()) {
@@ -135,7 +145,7 @@ final class RawClient implements AutoCloseable {
         return line.toString().stripTrailing();
     }
 
-    /** Everything until the node closes, as text. */
+    /** Reads until the node closes the connection and returns the received bytes as text. */
     String readToEnd() throws IOException {
         return new String(in.readAllBytes(), StandardCharsets.ISO_8859_1);
     }

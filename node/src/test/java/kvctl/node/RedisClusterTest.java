@@ -41,12 +41,15 @@ import redis.clients.jedis.exceptions.JedisMovedDataException;
 import redis.clients.jedis.params.ScanParams;
 import redis.clients.jedis.resps.ClusterShardInfo;
 
-/** Clients of Redis Cluster, at nodes that say where keys are. */
+/** Tests Redis Cluster clients against nodes that are configured to reply with MOVED redirects. */
 final class RedisClusterTest {
     @TempDir
     Path directory;
 
-    /** Writes and reads back until it is told to stop; what was acknowledged last of each key is kept. */
+    /**
+     * A client that writes keys and reads them back until it is stopped. It records the last acknowledged value of each
+     * key.
+     */
     private record Worker(
             String name, BiConsumer<String, String> set, Function<String, String> get, Map<String, String> done) {
         Worker(String name, BiConsumer<String, String> set, Function<String, String> get) {
@@ -69,8 +72,8 @@ final class RedisClusterTest {
         }
 
         /**
-         * A node that finds no leader for seconds, as on a busy machine, says so, and is asked again. What it sets
-         * twice is the same.
+         * Runs a command, retrying it after transient errors. On a busy machine, a node may find no leader for several
+         * seconds and report an error. Retrying is safe because a repeated SET writes the same value.
          */
         private static String insist(Supplier<String> command) {
             while (true) {
@@ -96,7 +99,8 @@ final class RedisClusterTest {
                         "{ heartbeat: 50ms, election: 300ms }\nredis: moved")
                 .startAll()) {
             cluster.awaitLeader(2);
-            soon().ignoreExceptions().untilAsserted(() -> assertSaysWhere(cluster)); // It may answer for the leader.
+            // Retried because the node may at first proxy the command to the leader instead of redirecting it.
+            soon().ignoreExceptions().untilAsserted(() -> assertSaysWhere(cluster));
             int other = cluster.awaitLeader(1) % 3 + 1;
             RedisClusterClient lettuce = RedisClusterClient.create(uri(cluster, other));
             lettuce.setOptions(ClusterClientOptions.builder()
@@ -132,7 +136,10 @@ final class RedisClusterTest {
         }
     }
 
-    /** Clients ask the masters for all keys, and some take a node for what it was called last. */
+    /**
+     * Clients list all keys by querying the masters, and some clients remember only the last role that was reported for
+     * a node. Each node must therefore have a single role.
+     */
     @Test
     void whoLeadsAnythingIsAMasterAndNobodysReplica() throws Exception {
         try (TestCluster cluster = new TestCluster(
@@ -174,7 +181,7 @@ final class RedisClusterTest {
         }
     }
 
-    /** One that owns no shard makes no master of all keys of the node that leads it. */
+    /** The controller group owns no shards, so leading it must not make a node the master of all keys. */
     @Test
     void aMasterDeletesItsOwnKeysOnly() throws Exception {
         try (TestCluster cluster = ofMasters().startAll();
@@ -192,7 +199,10 @@ final class RedisClusterTest {
         }
     }
 
-    /** Clients learn of a new leader when they use one of its keys, and some then take the old one for its replica in all. */
+    /**
+     * Clients discover a new leader when they use one of its keys, and some of them then treat the old leader as a
+     * replica of the new one for all slots.
+     */
     @Test
     void whoKnowsOnlyTheOldLeadersMissesNoKey() throws Exception {
         try (TestCluster cluster = ofMasters().startAll();
@@ -220,7 +230,10 @@ final class RedisClusterTest {
         }
     }
 
-    /** A pool connects when it first needs a node, and its client may have asked who leads long before. */
+    /**
+     * A connection pool connects to a node on first use, which may be long after its client last fetched the cluster
+     * topology.
+     */
     @Test
     void whoConnectsToAnOldLeaderMissesNoKey() throws Exception {
         try (TestCluster cluster = ofMasters().startAll();
@@ -289,7 +302,11 @@ final class RedisClusterTest {
                 client.scan(new byte[0], new byte[0], Long.MAX_VALUE).count());
     }
 
-    /** @param leaders node by group */
+    /**
+     * Transfers leadership until each group has the requested leader.
+     *
+     * @param leaders the id of the desired leader node for each group id
+     */
     private static void lead(TestCluster cluster, KvClient client, Map<Integer, Integer> leaders) {
         soon().until(() -> {
             leaders.forEach((groupId, nodeId) -> client.await(client.transferAsync(groupId, nodeId)));
@@ -297,7 +314,10 @@ final class RedisClusterTest {
         });
     }
 
-    /** By port, from what {@code CLUSTER SLOTS} tells: ranges of first, last, master, replicas. */
+    /**
+     * Parses a {@code CLUSTER SLOTS} reply into the role of each node, keyed by port. Each range in the reply lists the
+     * first slot, the last slot, the master and the replicas.
+     */
     private static Map<Integer, String> roles(List<?> ranges) {
         Map<Integer, String> roles = new TreeMap<>();
         for (Object range : ranges) {
@@ -312,7 +332,7 @@ final class RedisClusterTest {
         return roles;
     }
 
-    /** Those that a client is told which has asked who leads. */
+    /** Returns the number of keys that the node lists for a client that has just fetched the cluster topology. */
     private static int keys(TestCluster cluster, int nodeId) {
         try (Jedis jedis = jedis(cluster.node(nodeId))) {
             jedis.clusterShards();
@@ -373,7 +393,10 @@ final class RedisClusterTest {
                 .build();
     }
 
-    /** Of a key of each group, at a node that follows in the one and has nothing of the other. */
+    /**
+     * Asserts that a key of each group gets a MOVED redirect from a node that is a follower of g1 and has no replica of
+     * g2.
+     */
     private static void assertSaysWhere(TestCluster cluster) {
         int leader = cluster.awaitLeader(1);
         try (Jedis jedis = jedis(cluster.node(leader % 3 + 1))) {

@@ -29,7 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import redis.clients.jedis.Jedis;
 
-/** Publish and subscribe by RESP, at different nodes of a cluster. */
+/** Tests Redis pub/sub with publishers and subscribers on different nodes of a cluster. */
 final class RedisMessagesTest {
     private static final Duration LONG = Duration.ofSeconds(60);
 
@@ -54,7 +54,10 @@ final class RedisMessagesTest {
         return new Jedis(cluster.node(nodeId).host(), cluster.node(nodeId).port(), (int) LONG.toMillis());
     }
 
-    /** Sends commands, and expects these lines next; spaces stand for the ends of lines. */
+    /**
+     * Sends commands and asserts that the given lines are received next. In {@code lines}, a space stands for a line
+     * break.
+     */
     private static void expect(RawClient client, String commands, String lines) throws IOException {
         client.sendBytes(commands.getBytes(ISO_8859_1));
         List<String> got = new ArrayList<>();
@@ -179,7 +182,8 @@ final class RedisMessagesTest {
                     .toList();
             keys.forEach(key -> client.txn(Txn.of(Txn.Write.put(key, new byte[1_500_000]))));
             expect(subscriber, "subscribe gap\r\n", "*3 $9 subscribe $3 gap :1");
-            // An append makes an event with the whole value: these three are more than a node keeps.
+            // The event for an append contains the complete value, so these three events exceed the node's event
+            // buffer.
             client.txn(new Txn(
                     List.of(),
                     keys.stream().map(key -> Txn.Write.append(key, key)).toList()));
