@@ -42,7 +42,7 @@ import redis.clients.jedis.params.ScanParams;
 import redis.clients.jedis.params.SetParams;
 import redis.clients.jedis.resps.ScanResult;
 
-/** Clients of Redis at one node of a cluster, which answers for all. */
+/** Tests Redis clients that connect to a single node, which proxies their commands to the rest of the cluster. */
 final class RedisTest {
     @TempDir
     static Path directory;
@@ -74,12 +74,15 @@ final class RedisTest {
                         .build());
     }
 
-    /** Of nodes that are asked for their number of keys: who takes a second for it counts as gone. */
+    /**
+     * Retries an assertion about key counts. The counts are collected from all nodes, and a node that takes a second to
+     * respond is treated as down.
+     */
     private static void awaitAnswers(ThrowingRunnable asserted) {
         await().atMost(Duration.ofSeconds(30)).ignoreExceptions().untilAsserted(asserted);
     }
 
-    /** The answer to bytes as they are, until the node closes. */
+    /** Sends raw bytes to n1 and returns everything received until the node closes the connection. */
     private static String raw(String commands) throws IOException {
         try (RawClient client = new RawClient(cluster.node(1))) {
             client.sendBytes(commands.getBytes(ISO_8859_1));
@@ -226,7 +229,10 @@ final class RedisTest {
         }
     }
 
-    /** It asks every master for all keys and adds up what they tell; and some look whether there is a cluster at all. */
+    /**
+     * A Redis Cluster client queries every master for its keys and merges the results. Some clients also check whether
+     * cluster mode is enabled.
+     */
     @Test
     void aClientOfRedisClusterSeesEveryKeyOnce() {
         RedisClusterClient client = RedisClusterClient.create(RedisURI.builder()
@@ -268,7 +274,7 @@ final class RedisTest {
         assertThat(raw(commands + "quit\r\n")).isEqualTo(answers + "+OK\r\n");
     }
 
-    /** Each command of a pipeline sees what those before it have done. */
+    /** Each command in a pipeline sees the effects of the commands before it, including FLUSHALL. */
     @Test
     void allKeysAreDeletedAtOnce() {
         try (Jedis jedis = jedis(RedisProtocol.RESP3);
@@ -299,12 +305,13 @@ final class RedisTest {
             assertThat(jedis.pttl("listed99")).isEqualTo(-2);
             assertThatThrownBy(() -> jedis.keys("x".repeat(300))).hasMessageContaining("at most 256 bytes");
         }
-        String commands = "set late x\r\nkeys lat?\r\ndel late\r\n"; // A command behind a list waits for it.
+        // A command that is pipelined after KEYS waits until KEYS has completed.
+        String commands = "set late x\r\nkeys lat?\r\ndel late\r\n";
         assertThat(raw(commands.repeat(50) + "quit\r\n"))
                 .isEqualTo("+OK\r\n*1\r\n$4\r\nlate\r\n:1\r\n".repeat(50) + "+OK\r\n");
     }
 
-    /** Somebody who types presses Enter first, to see whether anybody is there. */
+    /** Interactive users often press Enter first to see whether the server responds. */
     @Test
     void emptyLinesMeanNothing() throws IOException {
         assertThat(raw("\r\n\nping\r\n\r\nping a b\r\nmsetnx a 1 b\r\nquit\r\n"))
@@ -324,7 +331,10 @@ final class RedisTest {
         assertThat(raw("*1\r\n$4\r\nhello\r\n")).isEqualTo("-ERR Protocol error: expected the end of a string\r\n");
     }
 
-    /** As many bytes of one key that n2 leads, so that n1 has the answer from there. */
+    /**
+     * Stores a value of the given size under a key whose leader is n2, so that n1 has to fetch it remotely, and returns
+     * the key.
+     */
     private static byte[] far(Jedis jedis, int bytes) {
         byte[] key = "{0}far".getBytes(UTF_8);
         jedis.set(key, new byte[bytes]);
@@ -348,10 +358,13 @@ final class RedisTest {
         }
     }
 
-    /** What clients send by themselves when they start, whatever their users want. */
+    /**
+     * Covers the commands that client libraries send automatically when they connect, regardless of the application.
+     */
     @Test
     void clientsOfAllKindsGetThroughTheirStart() throws Exception {
-        for (String line : List.of("SET /a 1", "GET /a", "KEYS *")) { // They begin like HTTP.
+        for (String line : List.of("SET /a 1", "GET /a", "KEYS *")) {
+            // These inline commands look like the start of an HTTP request.
             try (RawClient client = new RawClient(cluster.node(1))) {
                 assertThat(client.sendAllAndRead(line + "\r\n")).as(line).doesNotContain("HTTP");
             }
@@ -384,7 +397,10 @@ final class RedisTest {
         }
     }
 
-    /** What was not done is done again: the disk may be slow, and the others are before this one. */
+    /**
+     * Increments a counter, retrying after errors that mean the command was not applied. Such errors occur if the disk
+     * is slow and other clients are ahead in the queue.
+     */
     private static void increment(Jedis jedis, String key) {
         while (true) {
             try {
@@ -449,11 +465,11 @@ final class RedisTest {
             }
             pipeline.sync();
             for (int i = 0; i < 50; i++) {
-                pipeline.get("none"); // After these the node expects no large ones.
+                pipeline.get("none"); // After these small replies, the node no longer expects large ones.
             }
             pipeline.sync();
             List<Response<byte[]>> values = new ArrayList<>();
-            for (int i = 0; i < 10; i++) { // More than there is room for.
+            for (int i = 0; i < 10; i++) { // Together, these values exceed the memory budget for replies.
                 values.add(pipeline.get("large".getBytes(UTF_8)));
             }
             pipeline.sync();

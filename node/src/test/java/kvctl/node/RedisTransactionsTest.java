@@ -23,7 +23,7 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Response;
 import redis.clients.jedis.Transaction;
 
-/** Ends of keys, conditional writes and transactions, as Redis clients see them. */
+/** Tests TTLs, conditional writes and transactions through the Redis protocol. */
 final class RedisTransactionsTest {
     private static final String ABORTED = "-EXECABORT Transaction discarded because of previous errors.";
 
@@ -68,7 +68,10 @@ final class RedisTransactionsTest {
         }
     }
 
-    /** The replies to a pipeline, in one line and without the lengths of values. Commas separate the commands. */
+    /**
+     * Sends comma-separated commands as one pipeline, and returns the replies as a single line without the length
+     * prefixes of bulk strings.
+     */
     private static String ask(String commands) throws IOException {
         try (RawClient client = new RawClient(cluster.node(1))) {
             return client.sendAllAndRead(commands.replace(", ", "\r\n") + "\r\n")
@@ -201,7 +204,8 @@ final class RedisTransactionsTest {
     @Test
     void A1_aTransactionIsBoundedAndGivesItsRoomBack() throws IOException {
         String large = "x".repeat(Limits.VALUE_MAX_BYTES);
-        for (int i = 0; i < 5; i++) { // Together they need more room than the node has.
+        for (int i = 0; i < 5; i++) {
+            // Together, these transactions exceed the node's memory budget unless each one releases its memory.
             try (Jedis jedis = jedis(1)) {
                 Transaction dropped = jedis.multi();
                 dropped.set("big", large);

@@ -25,14 +25,17 @@ import kvctl.ReleasedNames;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Checks that released HTTP routes keep their JSON fields, their server-sent events and their own headers. */
+/**
+ * Checks the backward compatibility of the HTTP API: released routes must keep their JSON fields, server-sent events
+ * and kvctl-specific headers.
+ */
 final class ReleasedHttpTest {
     private static final String FILE = "released-http.txt";
 
-    /** The heading of the list of all routes. */
+    /** The heading under which the golden file lists all routes. */
     private static final String ROUTES = "routes";
 
-    /** The routes that have no JSON fields to pin, each with the reason. */
+    /** The routes that have no JSON fields to check, each mapped to the reason. */
     private static final Map<String, String> WITHOUT_JSON = Map.of(
             "/", "an HTML page",
             "/healthz", "one line of text",
@@ -46,7 +49,10 @@ final class ReleasedHttpTest {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
-    /** A key in a shard of g2, which only n2 holds. The key "b" is in g1, which both nodes hold. */
+    /**
+     * A key in a shard of group g2, whose only replica is on n2. The key "b" belongs to g1, which has replicas on both
+     * nodes.
+     */
     private static final String KEY_ON_N2 = "a";
 
     private final HttpClient client = HttpClient.newBuilder()
@@ -97,7 +103,8 @@ final class ReleasedHttpTest {
         record("GET /persist?key=b", "", 200);
         record("GET /delete?key=b", "", 200);
         record("GET /set?key=b&value=1&ack=leader", "", 202);
-        write("/set?value=1&key=" + KEY_ON_N2); // Its only replica cannot lag.
+        // The key's group has only one replica, so the stale read below cannot miss this write.
+        write("/set?value=1&key=" + KEY_ON_N2);
         record("GET /get?read=stale&key=" + KEY_ON_N2, "", 200);
         record("GET /set?key=%FF&value=%FF", "", 200);
         record("GET /v1/kv/%FF", "", 200);
@@ -107,7 +114,10 @@ final class ReleasedHttpTest {
         record("DELETE /v1/kv/b", "", 200);
     }
 
-    /** The bodies use every field and operation of a transaction. Unknown ones are errors. */
+    /**
+     * Records the responses to transactions. The request bodies use every field and operation, which verifies that they
+     * still exist, because unknown ones are rejected.
+     */
     private void recordTransactions() {
         record("POST /v1/txn", """
                 {"if": [{"key": "{t}1", "exists": false}, {"key_base64": "e3R9Mg==", "version": 0}],
@@ -126,7 +136,7 @@ final class ReleasedHttpTest {
         record("POST /v1/txn", "{}", 400);
         record("GET /v1/watch", "", 400);
         record("PUT /v1/status", "", 405);
-        // The error for an unknown path lists the routes.
+        // The error response for an unknown path lists all routes.
         String routeList = record("GET /missing", "", 404);
         names.add(
                 ROUTES,
@@ -173,7 +183,10 @@ final class ReleasedHttpTest {
         }
     }
 
-    /** A watch ends if it misses a change. The two events of this transaction exceed the 4 MiB that a 32 MiB node keeps. */
+    /**
+     * Records the event that terminates a watch that has missed a change. The two events of the transaction exceed the
+     * 4 MiB event buffer of a node with a 32 MiB heap.
+     */
     private void recordEndedWatch() {
         String value = "x".repeat(2_200_000);
         send("PUT /v1/kv/%7Bbig%7D1", value, 200, BodyHandlers.discarding());
@@ -187,7 +200,9 @@ final class ReleasedHttpTest {
         }
     }
 
-    /** Records events until each of {@code kinds} has arrived, and returns their data. */
+    /**
+     * Records server-sent events until one of each of the given kinds has arrived, and returns their concatenated data.
+     */
     private String recordEvents(String request, Iterator<String> lines, String... kinds) {
         Set<String> awaited = new HashSet<>(List.of(kinds));
         StringBuilder allData = new StringBuilder();
@@ -228,12 +243,16 @@ final class ReleasedHttpTest {
         return response.body();
     }
 
-    /** Sends a request to n1 until it gets this status, since an election can make it fail. A request id makes retries safe. */
+    /**
+     * Sends a request to n1, retrying until the response has the expected status, because an election can make it fail.
+     * A request id makes the retries safe.
+     */
     private <T> HttpResponse<T> send(String request, String body, int status, BodyHandler<T> handler) {
         String[] methodAndPath = request.split(" ", 2);
         HttpRequest.Builder builder = request(1, methodAndPath[1])
                 .method(methodAndPath[0], body.isEmpty() ? BodyPublishers.noBody() : BodyPublishers.ofString(body));
-        if (status != 202) { // A write with an id waits for a quorum.
+        if (status != 202) {
+            // Status 202 requires a write without a request id, because a write with an id waits for a quorum.
             builder.header("Idempotency-Key", "request-" + ++requestCount);
         }
         return await(request + " -> " + status)

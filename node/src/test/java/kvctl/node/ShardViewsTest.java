@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Shards that are read page by page as they were at one moment, from nodes that go on. */
+/** Tests paginated reads from a point-in-time snapshot of a shard while the nodes keep processing writes. */
 @Timeout(600)
 class ShardViewsTest {
     private static final int KEYS = 1500;
@@ -46,7 +46,7 @@ class ShardViewsTest {
         assertThat(cluster.fatal).isEmpty();
     }
 
-    /** All keys are in one shard. */
+    /** Sets all test keys to the given value. The keys share a hash tag, so they are all in one shard. */
     private void write(String value) {
         List<java.util.concurrent.CompletableFuture<Result>> all = new ArrayList<>();
         for (int i = 0; i < KEYS; i++) {

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What real nodes tell who watches them. */
+/** Tests the diagnostics ({@link NodeSight}) that real nodes report to monitoring clients. */
 @Timeout(600)
 class SightTest {
     private static final int GROUP = 1;
@@ -45,7 +45,7 @@ class SightTest {
         Awaitility.await().atMost(Duration.ofSeconds(40)).until(condition);
     }
 
-    /** Elections take their time, so that a busy machine brings none before their time. */
+    /** Uses a long election timeout so that a busy machine does not trigger an unintended election. */
     @Test
     void nodesTellHowTheyLostALeaderAndChoseAnother() throws Exception {
         long startNanos = System.nanoTime();

@@ -22,8 +22,8 @@ import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
 
 /**
- * Clients that speak HTTP or RESP over a slow line, or stop, at a node that has little patience: it waits 6 s at most
- * for one that does not read, and 12 s for a large request.
+ * Tests HTTP and RESP clients that are slow or stall. The node is configured with short timeouts: it waits at most 6 s
+ * for a client that does not read, and 12 s for a large request to arrive.
  */
 final class SlowGuestsTest {
     private static final long PATIENCE_MS = 1000;
@@ -35,8 +35,9 @@ final class SlowGuestsTest {
 
     @BeforeAll
     static void start() throws IOException {
+        // The request timeout is longer than the time for which stalled clients can hold reserved memory.
         String settings =
-                "{ heartbeat: 50ms, election: 300ms }\nanswer_within: 60s"; // Longer than others may have the room.
+                "{ heartbeat: 50ms, election: 300ms }\nanswer_within: 60s";
         cluster = new TestCluster(directory, 1, "{ g1: [n1] }", settings)
                 .patient(PATIENCE_MS)
                 .startAll();
@@ -117,7 +118,7 @@ final class SlowGuestsTest {
                     try {
                         each.getOutputStream().write(0);
                     } catch (IOException closed) {
-                        assertThat(closed).isNotNull(); // As it should be, sooner or later.
+                        assertThat(closed).isNotNull(); // Expected: the node eventually closes the connection.
                     }
                 }
                 return other.isDone();

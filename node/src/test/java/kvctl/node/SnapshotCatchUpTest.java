@@ -15,6 +15,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
+/**
+ * Tests that a follower catches up from a snapshot if the leader has already compacted the log entries that it needs.
+ */
 @Timeout(600)
 class SnapshotCatchUpTest {
     @TempDir
@@ -33,7 +36,8 @@ class SnapshotCatchUpTest {
                     puts.add(client.putAsync(bytes("k" + i % 700), bytes("v" + i)));
                 }
                 puts.forEach(client::await);
-                client.put("k699", "last"); // The others of a key were under way together, in no promised order.
+                // The earlier puts to each key were concurrent, so their order is not guaranteed.
+                client.put("k699", "last");
                 int leader = cluster.awaitLeader(1);
                 await("log dropped")
                         .atMost(Duration.ofSeconds(30))

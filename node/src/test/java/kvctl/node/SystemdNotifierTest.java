@@ -6,7 +6,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** NodeRunIT has the socket of systemd. */
+/**
+ * Tests when {@link SystemdNotifier} extends the startup timeout. {@code NodeRunIT} covers the delivery of
+ * notifications to a systemd socket.
+ */
 class SystemdNotifierTest {
     private static final String MORE = "EXTEND_TIMEOUT_USEC=90000000 reads";
 

@@ -26,15 +26,18 @@ import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
-/** Nodes of one cluster in this process, on real sockets and real disks. */
+/** A test fixture that runs the nodes of a cluster inside the test's JVM, on real sockets and disks. */
 final class TestCluster implements AutoCloseable {
     /**
-     * Settings of nodes whose leaders stay though a busy machine lets each of them stand still for seconds, for tests
-     * that ask the same leader again.
+     * Node settings with a long election timeout, so that leaders survive pauses of several seconds on a busy machine.
+     * They are for tests that rely on the leader staying the same.
      */
     static final String CALM = "{ heartbeat: 50ms, election: 4s }";
 
-    /** Longest orderly stop, on a busy machine: a node that is left behind has its port and its files still. */
+    /**
+     * The timeout for a graceful shutdown. It is generous enough for a busy machine, because a node that fails to stop
+     * still holds its port and files.
+     */
     static final long STOP_MS = 60_000;
 
     private static final long PATIENCE_MS = 30_000;
@@ -48,8 +51,10 @@ final class TestCluster implements AutoCloseable {
     private Credentials credentials = Credentials.NONE;
 
     /**
-     * @param groups what stands behind {@code groups:} in the topology, say <code>{ g1: [n1, n2] }</code>
-     * @param settings what stands behind {@code node:}
+     * Creates a cluster on free ports without starting its nodes.
+     *
+     * @param groups the YAML value of {@code groups:} in the topology, for example <code>{ g1: [n1, n2] }</code>
+     * @param settings the YAML value of {@code node:} in the topology
      */
     TestCluster(Path directory, int nodes, String groups, String settings) throws IOException {
         this.directory = directory;
@@ -58,16 +63,17 @@ final class TestCluster implements AutoCloseable {
         for (int i = 0; i < nodes; i++) {
             yaml.append("  n%d: { port: %d }%n".formatted(i + 1, ports.get(i)));
         }
+        // The default request timeout allows for a busy machine.
         yaml.append("groups: ")
                 .append(groups)
                 .append("\nnode: ")
                 .append(settings)
-                .append(settings.contains("answer_within") ? "\n" : "\nanswer_within: 5s\n"); // A busy machine is slow.
+                .append(settings.contains("answer_within") ? "\n" : "\nanswer_within: 5s\n");
         topology = Topology.parse("test.yaml", yaml.toString());
         views = nodeId -> topology;
     }
 
-    /** Three nodes that all hold two groups. */
+    /** Creates a cluster of three nodes and two groups, with a replica of each group on every node. */
     static TestCluster ofThree(Path directory) throws IOException {
         return ofThree(directory, "{ heartbeat: 50ms, election: 300ms }");
     }
@@ -76,7 +82,7 @@ final class TestCluster implements AutoCloseable {
         return new TestCluster(directory, 3, "{ g1: [n1, n2, n3], g2: [n1, n2, n3] }", settings);
     }
 
-    /** As many nodes, which obey faults and all hold the group g1. */
+    /** Creates a cluster with fault injection enabled and a single group, g1, that has a replica on every node. */
     static TestCluster obeyingFaults(Path directory, int nodes) throws IOException {
         return obeyingFaults(directory, nodes, "500ms");
     }
@@ -91,15 +97,19 @@ final class TestCluster implements AutoCloseable {
                 "{ heartbeat: 50ms, election: " + election + ", faults: true }");
     }
 
-    /** Its nodes are joined by these wires. */
+    /**
+     * Routes all connections between the nodes through the given proxy. This applies to nodes that are started
+     * afterwards.
+     */
     TestCluster wired(Wires wires) {
         views = nodeId -> wires.seenBy(nodeId, topology);
         return this;
     }
 
     /**
-     * Free ports, below those that systems give to clients: a client that tries again and again to reach a node that is down
-     * could be given its port, and connect to itself. Test processes side by side have ranges of their own.
+     * Returns free ports below the operating system's ephemeral port range. In that range, a client that keeps
+     * reconnecting to a stopped node could be assigned the node's port and connect to itself. Test JVMs that run in
+     * parallel use separate ranges.
      */
     static List<Integer> freePorts(int count) throws IOException {
         int range = 10_000 + (Integer.getInteger("kvctl.fork", 1) - 1) % 5 * 4_400;
@@ -111,21 +121,21 @@ final class TestCluster implements AutoCloseable {
                     ports.add(port);
                 }
             } catch (BindException e) {
-                // Taken; another one then.
+                // The port is in use, so try another one.
             }
         }
         return ports;
     }
 
-    /** The credentials that its clients show from now on. */
+    /** Sets the credentials that clients created from now on use. */
     TestCluster with(Credentials newCredentials) {
         credentials = newCredentials;
         return this;
     }
 
     /**
-     * How long its nodes wait for a client that stops in the middle of something, instead of longer than a busy machine
-     * makes one stop.
+     * Sets how long the nodes wait for a client that stalls in the middle of a request. The default is longer than any
+     * pause that a busy machine causes.
      */
     TestCluster patient(long patienceMs) {
         this.patienceMs = patienceMs;
@@ -167,12 +177,12 @@ final class TestCluster implements AutoCloseable {
         return running.get(nodeId).queuedAnswerBytes();
     }
 
-    /** Connections that have not identified themselves. */
+    /** Returns the number of connections to the node that have not authenticated yet. */
     int strangers(int nodeId) {
         return running.get(nodeId).strangers();
     }
 
-    /** A client that knows all nodes. */
+    /** Creates a client that is configured with the addresses of all nodes. */
     KvClient client(long timeoutMs) {
         List<String> endpoints =
                 topology.nodes().stream().map(Topology.Node::address).toList();
@@ -197,7 +207,9 @@ final class TestCluster implements AutoCloseable {
                 .orElseThrow();
     }
 
-    /** Waits until a running node leads the group and has committed something in its term; returns its id. */
+    /**
+     * Waits until a running node leads the group and has committed an entry in its term, and returns that node's id.
+     */
     int awaitLeader(int groupId) {
         int[] leader = new int[1];
         await().atMost(Duration.ofSeconds(40))

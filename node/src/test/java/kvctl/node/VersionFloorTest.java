@@ -11,6 +11,10 @@ import kvctl.text.UserException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/**
+ * Tests the version floor, which keeps the versions in a restored cluster above those that were issued before the
+ * restore.
+ */
 class VersionFloorTest {
     private static long floorAt(String time, long knownVersion) {
         return VersionFloor.next(knownVersion, Instant.parse(time).toEpochMilli());

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What real nodes tell of the way of a request. */
+/** Tests the request traces ({@link Way}) that real nodes record. */
 @Timeout(600)
 class WayTest {
     @TempDir

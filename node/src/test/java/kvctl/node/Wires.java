@@ -17,11 +17,13 @@ import java.util.concurrent.atomic.AtomicLong;
 import kvctl.node.topology.Topology;
 
 /**
- * Stands between all nodes of a cluster, outside of their processes' code, and counts the bytes that peers send in each
- * direction, on connections dialled by either. What clients send passes uncounted.
+ * A TCP proxy between all nodes of a test cluster that observes their traffic independently of the nodes' own code. It
+ * counts the bytes that peers send in each direction, regardless of which node opened the connection. Client traffic is
+ * forwarded without being counted.
  */
 final class Wires implements AutoCloseable {
-    private static final int ROLE_AT = 13; // header, kind, magic
+    // The role byte of a hello follows the frame header, the frame kind and the magic number.
+    private static final int ROLE_AT = 13;
     private static final byte PEER = 0;
 
     private record Pair(int from, int to) {}
@@ -32,7 +34,7 @@ final class Wires implements AutoCloseable {
     private final Map<Pair, AtomicLong> dials = new ConcurrentHashMap<>();
     private final Set<Pair> flipping = ConcurrentHashMap.newKeySet();
 
-    /** Has its ports before the nodes look for theirs. */
+    /** Binds the proxy's ports. Create the proxy before the cluster, so that the nodes cannot choose the same ports. */
     Wires(int nodes) throws IOException {
         for (int from = 1; from <= nodes; from++) {
             for (int to = 1; to <= nodes; to++) {
@@ -52,7 +54,7 @@ final class Wires implements AutoCloseable {
         return this;
     }
 
-    /** The topology as one node sees it: all others are behind a wire. */
+    /** Returns the topology for the given node, in which the addresses of all other nodes point to this proxy. */
     Topology seenBy(int nodeId, Topology topology) {
         List<Topology.Node> nodes = topology.nodes().stream()
                 .map(node -> node.id() == nodeId
@@ -74,8 +76,8 @@ final class Wires implements AutoCloseable {
     }
 
     /**
-     * Waits until no connection of peers that was dialled by {@code from} is left, nor bytes of it that were on their way
-     * through here; then as {@link #sent}.
+     * Waits until all peer connections opened by {@code from} are closed and none of its bytes are still passing
+     * through the proxy, and then returns the result of {@link #sent}.
      */
     long sentWhenQuiet(int from, int to) {
         long[] last = {-1};
@@ -87,35 +89,38 @@ final class Wires implements AutoCloseable {
         return last[0];
     }
 
-    /** Bytes that one peer has sent to another so far, over connections dialled by either. */
+    /**
+     * Returns the number of bytes that one peer has sent to another so far, over connections opened by either of them.
+     */
     long sent(int from, int to) {
         return sent.get(new Pair(from, to)).get();
     }
 
-    /** Connections between peers that are open now and were dialled by {@code from}. */
+    /** Returns the number of currently open peer connections that {@code from} initiated to {@code to}. */
     int open(int from, int to) {
         return dialled.get(new Pair(from, to)).size();
     }
 
-    /** Connections between peers that were ever dialled by {@code from}. */
+    /** Returns the total number of peer connections that {@code from} has ever opened to {@code to}. */
     long dials(int from, int to) {
         return dials.get(new Pair(from, to)).get();
     }
 
     /**
-     * The next bytes that one peer sends to another arrive with a flipped bit. It is in the last of them, which is none
-     * of a frame's length: a wrong length shows when so many bytes have come, and that may take long.
+     * Flips one bit in the next chunk of bytes that one peer sends to another. The bit is in the chunk's last byte,
+     * which is not part of a frame's length field. A corrupt length would be detected only after that many bytes had
+     * arrived, which could take a long time.
      */
     void flipNext(int from, int to) {
         flipping.add(new Pair(from, to));
     }
 
-    /** True if that has not happened yet. */
+    /** Returns true if a bit flip requested by {@link #flipNext} has not been applied yet. */
     boolean flips(int from, int to) {
         return flipping.contains(new Pair(from, to));
     }
 
-    /** Closes the connections between peers that were dialled by {@code from}. */
+    /** Closes the peer connections that {@code from} opened to {@code to}. */
     void breakOff(int from, int to) {
         dialled.get(new Pair(from, to)).forEach(Wires::close);
     }
@@ -126,7 +131,7 @@ final class Wires implements AutoCloseable {
                 Socket near = port.accept();
                 daemon(() -> join(near, pair, realPort));
             } catch (IOException e) {
-                // The port was closed, or a dialler has gone already.
+                // The server socket was closed, or the connecting side has already disconnected.
             }
         }
     }
@@ -150,13 +155,17 @@ final class Wires implements AutoCloseable {
             daemon(() -> pump(far, near, peer ? new Pair(pair.to, pair.from) : null));
             pump(near, far, peer ? pair : null);
         } catch (IOException e) {
-            // One side is not there: the other one sees its connection end.
+            // One side is unavailable. The other side sees its connection close.
         } finally {
             dialled.get(pair).remove(near);
         }
     }
 
-    /** @param pair whose bytes these are; null: a client's */
+    /**
+     * Copies bytes from one socket to the other until either is closed, and then closes both.
+     *
+     * @param link the link to count the bytes for, or null for client traffic
+     */
     private void pump(Socket from, Socket to, Pair pair) {
         byte[] buffer = new byte[64 << 10];
         try {
@@ -170,7 +179,7 @@ final class Wires implements AutoCloseable {
                 out.write(buffer, 0, n);
             }
         } catch (IOException e) {
-            // Reset: as good as an end.
+            // A connection reset is treated like a normal close.
         } finally {
             close(from);
             close(to);
@@ -181,7 +190,7 @@ final class Wires implements AutoCloseable {
         try {
             socket.close();
         } catch (IOException e) {
-            // It is gone either way.
+            // The socket is unusable either way.
         }
     }
 

@@ -12,7 +12,10 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
-/** The shipped script is what its text and its generator say, counted here another way. */
+/**
+ * Checks that the bundled word count script matches its input text, by counting the words independently of the script's
+ * generator.
+ */
 class WordcountExampleTest {
     private static final Path EXAMPLES = Path.of("..", "examples");
 

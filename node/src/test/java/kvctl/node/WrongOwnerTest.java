@@ -7,6 +7,7 @@ import java.util.List;
 import kvctl.protocol.FileFlaw;
 import org.junit.jupiter.api.Test;
 
+/** Tests the error message that a node gives if it cannot use a data file because another user owns it. */
 final class WrongOwnerTest {
     private static String reason(FileFlaw flaw) {
         return Node.wrongOwner("n1", Path.of("/data"), List.of(flaw));
