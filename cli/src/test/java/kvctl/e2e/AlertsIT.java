@@ -28,7 +28,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** examples/monitoring in a real Prometheus, which watches a real cluster. */
+/**
+ * Tests the alert rules and the dashboard in {@code examples/monitoring} with a real Prometheus server that scrapes a
+ * real cluster.
+ */
 @Tag("full")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class AlertsIT {
@@ -111,7 +114,10 @@ final class AlertsIT {
         awaitFiring("GroupIsSilent");
     }
 
-    /** With the files as they stand, but for the ports and the waits: alerts-test.yml checks those on a clock of its own. */
+    /**
+     * Starts Prometheus with the example files, changing only the ports and the wait times. The original wait times are
+     * covered by {@code alerts-test.yml}, which runs on a simulated clock.
+     */
     private void startPrometheus() throws IOException {
         String config = Files.readString(EXAMPLES.resolve("prometheus.yml")).replace("15s", "2s");
         for (int i = 0; i < 3; i++) {
@@ -132,7 +138,10 @@ final class AlertsIT {
                 .start();
     }
 
-    /** But for the panel of certificates, which this cluster has none of. */
+    /**
+     * Asserts that every dashboard query returns data. Certificate queries only have to succeed, because this cluster
+     * has no certificates.
+     */
     private void everyPanelHasData() throws IOException {
         List<String> queries = PANEL_QUERY
                 .matcher(Files.readString(EXAMPLES.resolve("dashboard.json")))
@@ -161,7 +170,10 @@ final class AlertsIT {
         soon(() -> assertThat(firing()).contains(alerts));
     }
 
-    /** Pauses, elections and the trend of free space are those of the test's machine, and are remembered for minutes. */
+    /**
+     * Waits until no alert is firing, except those for process pauses, leader changes and the free disk space trend.
+     * These depend on the machine that runs the test and stay active for minutes.
+     */
     private void awaitQuiet() {
         soon(() -> assertThat(firing()).isSubsetOf("NodePauses", "LeadersKeepChanging", "NodeHasLittleRoom"));
     }
@@ -183,7 +195,7 @@ final class AlertsIT {
         return HTTP.send(request, HttpResponse.BodyHandlers.ofString()).body();
     }
 
-    /** What it says; it has to succeed. */
+    /** Runs {@code promtool}, asserts that it succeeds and returns its output. */
     private String promtool(String input, String... words) throws IOException, InterruptedException {
         Process process = new ProcessBuilder(
                         Stream.concat(Stream.of("promtool"), Stream.of(words)).toList())

@@ -10,8 +10,9 @@ import kvctl.client.KvClient;
 import kvctl.client.Result;
 
 /**
- * Appends "1;", "2;", "3;", ... to one key, each number when the one before is acknowledged and a pause is over, until
- * it is stopped or a request fails. Runs on the client's thread. Thread-safe.
+ * A background writer that appends "1;", "2;", "3;", ... to one key, so that a test can detect lost, duplicated or
+ * reordered writes. Each append is sent after the previous one has been acknowledged and a pause has elapsed, until the
+ * writer is stopped or a request fails. Callbacks run on the client's thread. This class is thread-safe.
  */
 final class Appender {
     private final KvClient client;
@@ -29,7 +30,7 @@ final class Appender {
         this.afterAPause = CompletableFuture.delayedExecutor(pauseMs, TimeUnit.MILLISECONDS);
     }
 
-    /** @param key that does not exist yet */
+    /** Starts appending to {@code key}, which must not exist yet. */
     static Appender start(KvClient client, String key, long pauseMs) {
         Appender appender = new Appender(client, key, pauseMs);
         appender.lastNanos = System.nanoTime();
@@ -67,17 +68,20 @@ final class Appender {
         return acknowledged;
     }
 
-    /** Longest time between two acknowledgements, the pause included. */
+    /** Returns the longest time between two acknowledgements, including the pause between appends. */
     synchronized long longestGapMs() {
         return TimeUnit.NANOSECONDS.toMillis(longestNanos);
     }
 
-    /** A request failed. */
+    /** Returns whether an append has failed. */
     boolean failed() {
         return end.isCompletedExceptionally();
     }
 
-    /** Lets the last append end and looks at the key: all numbers, once and in order. No request may have failed. */
+    /**
+     * Stops the writer, waits for the last append and asserts that the key contains every number exactly once and in
+     * order. Throws if any append failed.
+     */
     void stopAndVerify() {
         stopped = true;
         int last = client.await(end);

@@ -26,7 +26,10 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Keys of three groups go into a file while they are written, and into a cluster of another shape. */
+/**
+ * Backs up a cluster of three groups during writes and restores it into a cluster with a different topology. Also tests
+ * replica verification and repair.
+ */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 final class BackupIT {
@@ -106,7 +109,10 @@ final class BackupIT {
         return kvctl.run("scan", "k:").succeeds().out().replaceAll("(?m)^(k:[^\t]*)\t\\d+\t", "$1\t");
     }
 
-    /** A row that is sound by itself and not the one that the others have; then one that is not sound. */
+    /**
+     * Covers two kinds of corruption: first a row that has a valid checksum but differs from the other replicas, then a
+     * row with an invalid checksum.
+     */
     @Order(1)
     @Tag("long")
     @Test
@@ -119,20 +125,21 @@ final class BackupIT {
                 .anyMatch(line -> line.matches("g\\d\t\\d+\tk:7\tn3\t1\t7"));
         assertThat(differs.err()).contains("The replicas of 1 keys differ.");
         assertThat(kvctl.run("cluster", "repair", "n3").succeeds().out()).contains("env.damaged-1");
-        // A replica that hears no leader just then is read a little later.
+        // If a replica cannot reach its leader at that moment, verification reads it a little later.
         kvctl.run("-e", "isolate n2 --for 3s", "-e", "cluster verify").succeeds();
 
         change("n2", "k:7", false);
         assertThat(kvctl.run("cluster", "verify").fails(4).err())
                 .contains("Not compared: n2 ", "kvctl cluster repair n2 makes it copy");
-        // So is one of which the others may have nobody else to copy from, as long as that one starts.
+        // Repair likewise waits for a node that is still starting, because the repaired node may have no other replica
+        // to copy from.
         kvctl.run("-e", "restart n1 --wait 0", "-e", "cluster repair n2").succeeds();
         kvctl.run("cluster", "verify").succeeds();
         kvctl.run("stop", "n1").succeeds();
         assertThat(kvctl.run("cluster", "repair", "n2").fails(9).err()).contains("Nothing was done.");
     }
 
-    /** Writes another row for the key into a node's own data, while it is down. */
+    /** Stops the node, overwrites the key's row directly in its storage, and starts the node again. */
     private void change(String node, String key, boolean sound) throws Exception {
         kvctl.awaitApplied("three", node);
         kvctl.run("stop", node).succeeds();
@@ -159,7 +166,7 @@ final class BackupIT {
         kvctl.run("start", node).succeeds();
     }
 
-    /** That a put gets. */
+    /** Writes the key and returns the version that the write was assigned. */
     private long version(String key) throws IOException, InterruptedException {
         String json = kvctl.run("put", key, "x", "-o", "json").succeeds().out();
         return Long.parseLong(json.replaceFirst("(?s).*\"version\":(\\d+).*", "$1"));

@@ -17,7 +17,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code kvctl bench} with what needs a process or real time: signals, a fixed pace, and the classes that it loads. */
+/**
+ * Tests the parts of {@code kvctl bench} that need a real process or real time: signal handling, a fixed request rate,
+ * and class loading.
+ */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 final class BenchIT {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -66,7 +69,10 @@ final class BenchIT {
         }
     }
 
-    /** A hundred requests or more were due while nobody answered; clients that wait for answers would have sent 16. */
+    /**
+     * Guards against coordinated omission. At least 100 requests become due while the cluster is paused, whereas
+     * clients that wait for each response would have sent only 16.
+     */
     @Test
     void atARateAPauseShowsInAllRequestsThatItDelayed() throws Exception {
         Path page = temp.resolve("bench.html");
@@ -88,7 +94,7 @@ final class BenchIT {
                 "json");
         await().atMost(60, SECONDS).until(() -> !keys("due:").isEmpty());
         kvctl.run("pause", "all").succeeds();
-        // Longer than who looks at the nodes for the report waits for those that say nothing.
+        // Keep the nodes paused for longer than the report's cluster monitor waits for unresponsive nodes.
         assertThat(kvctl.run("get", "due:x", "--timeout", "3s").code()).isNotZero();
         kvctl.run("resume", "all").succeeds();
 

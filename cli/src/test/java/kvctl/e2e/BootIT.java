@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Starts of nodes that can't find a leader, and of clusters whose nodes came and went. */
+/** Tests startup when nodes cannot find a leader, and restarts of clusters whose membership has changed. */
 final class BootIT {
     @TempDir
     private Path home;
@@ -43,7 +43,7 @@ final class BootIT {
     @Test
     void aNodeThatIsCutOffIsStartedAndAClusterWithALostGroupServesTheOthers() throws Exception {
         Path file = topology("nodes: { a: , b: , c: , d: }\ncontroller: [c]\ngroups: { g1: [a, b], g2: [c, d] }");
-        // More than a node's whole heap, as a company may set it for all Java programs.
+        // This initial heap size exceeds a node's maximum heap. Some organizations set such an option for all JVMs.
         kvctl.inside("", List.of(), Map.of("_JAVA_OPTIONS", "-Xms200m")).up("-f", file.toString());
         kvctl.run("isolate", "a").succeeds();
         kvctl.run("kill", "a").succeeds();
@@ -64,7 +64,9 @@ final class BootIT {
         assertThat(kvctl.run("start", "d", "--wait", "2m").succeeds().err()).doesNotContain("have started, but");
     }
 
-    /** The controller could do without the node, but it has no keys. */
+    /**
+     * The controller would work without the failed node, but it stores no keys, so a partial start would be useless.
+     */
     @Test
     void nobodyIsToldToStartTheOthersWhereNoGroupCanDoWithoutANode() throws Exception {
         Path file = topology("nodes: { a: , b: }\ncontroller: [b]\ngroups: { g1: [a] }");
@@ -94,7 +96,8 @@ final class BootIT {
         kvctl.run("node", "add", "n6").succeeds();
         assertThat(kvctl.run("status", "--no-header").succeeds().out().lines().map(line -> line.split("\t")[0]))
                 .containsExactly("n3", "n4", "n5", "n6");
-        kvctl.run("cluster", "up", "-f", file.toString(), "--dry-run").succeeds(); // It is still the cluster's file.
+        // The original topology file is still accepted.
+        kvctl.run("cluster", "up", "-f", file.toString(), "--dry-run").succeeds();
     }
 
     @Test

@@ -10,7 +10,10 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Real clusters under a load that is judged, sound and with faults, and histories that are not linearizable. */
+/**
+ * Runs the linearizability checker against real clusters, with and without injected faults, and against histories that
+ * were altered to be non-linearizable.
+ */
 final class CheckIT {
     @TempDir
     static Path temp;
@@ -91,7 +94,9 @@ final class CheckIT {
                 .contains("--txn needs reads that are not stale.");
     }
 
-    /** The first read that found something now has another value. */
+    /**
+     * Returns the history with the value of the first read that found a key replaced by a value that was never written.
+     */
     private static String swapTwoReads(String history) {
         StringBuilder out = new StringBuilder();
         boolean done = false;

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A moment of real processes is kept under load, and dealt out again. */
+/** Saves checkpoints of a running cluster of real processes, also under load, and restores them. */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class CheckpointIT {
     private static final String[] RESTORE = {"checkpoint", "restore", "scene", "--yes", "--wait", "120s"};
@@ -37,7 +37,7 @@ final class CheckpointIT {
 
     private Kvctl own;
 
-    /** That one, or who has the shared cluster. */
+    /** The runner that the test uses: either {@code privateKvctl} or the runner of the shared cluster. */
     private Kvctl kvctl;
 
     private ClusterDir dir;
@@ -55,7 +55,10 @@ final class CheckpointIT {
         SharedCluster.giveBack();
     }
 
-    /** Nobody takes over here because a leader was away for a moment: a checkpoint keeps who leads. */
+    /**
+     * Starts a cluster with a long election timeout, so that a briefly unresponsive leader is not replaced. This
+     * matters because a checkpoint records the leaders.
+     */
     private void up(String nodes, String groups) throws Exception {
         Path file = Files.writeString(home.resolve("patient.yaml"), """
                 cluster: demo
@@ -67,7 +70,7 @@ final class CheckpointIT {
         kvctl.up("-f", file.toString());
     }
 
-    /** What the nodes say that run, however busy they are. */
+    /** Polls the status of the running nodes, with a timeout that is long enough for busy nodes. */
     private Survey survey() {
         List<Endpoints.Node> running = dir.endpoints().nodes().stream()
                 .filter(node -> dir.state(node.name()) == State.RUNNING)
@@ -84,7 +87,8 @@ final class CheckpointIT {
     void whoLedWhoWasCutOffAndWhoWasDownAreAsThenAndWhatWasAcknowledgedIsThere() throws Exception {
         up("n1: , n2: , n3: , n4: , n5: ", "g1: [n1, n2, n3, n4, n5]");
         kvctl.run("transfer", "g1", "n2").succeeds();
-        kvctl.run("transfer", "controller", "n1").succeeds(); // The others follow it for a while after it is cut off.
+        // The other nodes keep following n1 for a while after it is isolated.
+        kvctl.run("transfer", "controller", "n1").succeeds();
         kvctl.run("put", "city", "Delhi").succeeds();
         kvctl.run("isolate", "n1", "--seed", "7").succeeds();
         kvctl.run("kill", "n5").succeeds();
@@ -110,7 +114,10 @@ final class CheckpointIT {
         }
     }
 
-    /** On a busy machine others may have been elected since these were made to lead. */
+    /**
+     * Saves a checkpoint, and retries until it records the given leaders. On a busy machine, other nodes may have been
+     * elected since leadership was transferred.
+     */
     private void save(Map<String, String> leaders) throws Exception {
         kvctl.run("checkpoint", "save", "scene").succeeds();
         while (!Checkpoint.known(dir, "scene").manifest().leaders().entrySet().containsAll(leaders.entrySet())) {
@@ -150,11 +157,11 @@ final class CheckpointIT {
     }
 
     /**
-     * Since the restore, in which all nodes began anew. Where a machine stands still for longer than an election timeout, another
-     * may lead by now.
+     * Asserts that the node has led the group at some time since the restore, which restarted all nodes. Another node
+     * may be the leader by now if the machine stalled for longer than an election timeout.
      */
     private void assertLed(String group, String node) throws Exception {
-        // A node that is late to answer is missing there.
+        // Retry, because the timeline omits a node that responds late.
         await().atMost(Duration.ofMinutes(1))
                 .untilAsserted(
                         () -> assertThat(kvctl.run("timeline", group).succeeds().out())
@@ -200,7 +207,10 @@ final class CheckpointIT {
         kvctl.run("wait", "healthy", "--timeout", "120s").succeeds();
     }
 
-    /** The map that a client gets has so many; a node that it asks may hear of the newest a little later. */
+    /**
+     * Waits until the client's shard map contains {@code count} nodes. The node that the client queries may receive the
+     * latest map with a delay.
+     */
     private static void awaitNodes(KvClient client, int count) {
         await().atMost(Duration.ofMinutes(1))
                 .until(() -> client.await(client.mapAsync()).nodes().size() == count);
@@ -215,7 +225,7 @@ final class CheckpointIT {
         kvctl.run("put", "city", "Agra").succeeds();
         List<Long> before = running();
         killedOnce(() -> Checkpoint.unfinished(dir).toFile().exists());
-        while (!running().equals(before)) { // It was further already.
+        while (!running().equals(before)) { // Retry if the restore had already begun to stop nodes.
             kvctl.run(RESTORE).succeeds();
             kvctl.run("put", "city", "Agra").succeeds();
             before = running();
@@ -226,7 +236,7 @@ final class CheckpointIT {
         File restoring = dir.root().resolve("restoring").toFile();
         do {
             killedOnce(restoring::exists);
-        } while (!restoring.exists()); // It was done already.
+        } while (!restoring.exists()); // Retry if the restore finished before it was killed.
         killedOnce(() -> dir.state("n1") == State.RUNNING);
         kvctl.run(RESTORE).succeeds();
         assertThat(version("city")).isGreaterThan(lostVersion);
@@ -240,7 +250,7 @@ final class CheckpointIT {
         return Long.parseLong(json.replaceFirst("(?s).*\"version\":(\\d+).*", "$1"));
     }
 
-    /** Processes of the nodes that nobody has told to end. */
+    /** Returns the process ids of the nodes that are running and have not been asked to stop. */
     private List<Long> running() {
         return Stream.of("n1", "n2", "n3")
                 .map(node -> dir.run(node).orElseThrow())

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Clusters of real processes, started and broken as a user does it. */
+/** Starts, stops and disrupts clusters of real processes with the same commands that a user would run. */
 final class ClusterIT {
     private static final List<String> NODES = List.of("n1", "n2", "n3");
 
@@ -75,7 +75,7 @@ final class ClusterIT {
         assertThat(kvctl.run("get", "a").succeeds().out()).isEqualTo("12");
         assertThat(kvctl.run("wait", "healthy", "--timeout", "1h").fails(10).err())
                 .startsWith("n2 has lost its data directory.");
-        kvctl.run("node", "replace", "n2").succeeds(); // It copies everything.
+        kvctl.run("node", "replace", "n2").succeeds(); // The replacement copies all data from its peers.
         kvctl.run("stop", "n1").succeeds();
         assertThat(kvctl.run("get", "a").succeeds().out()).isEqualTo("12");
         kvctl.run("cluster", "down").succeeds();
@@ -143,7 +143,7 @@ final class ClusterIT {
         assertThat(pids()).isEqualTo(pids);
     }
 
-    /** Two jobs begin with it, or one was started twice. */
+    /** Simulates two jobs that both begin with {@code cluster up}, or one job that was started twice. */
     @Test
     void twoUpsAtTheSameMomentMakeOneCluster() throws Exception {
         Kvctl.Running first = kvctl.start(upWords("-d", "--nodes", "1"));
@@ -155,7 +155,7 @@ final class ClusterIT {
         kvctl.run("put", "a", "1").succeeds();
     }
 
-    /** Build servers and {@code timeout} end whole groups of processes. */
+    /** Detached nodes must survive this, because build servers and {@code timeout} terminate entire process groups. */
     @Test
     void theEndOfTheScriptThatStartedThemIsNotThatOfTheNodes() throws Exception {
         String up = "$KVCTL " + String.join(" ", upWords("-d", "--nodes", "1"));
@@ -165,7 +165,7 @@ final class ClusterIT {
         assertThat(states()).containsOnly(State.RUNNING);
     }
 
-    /** Who does not know it writes to the wrong one. */
+    /** Without this notice, the user would write to the wrong cluster. */
     @Test
     void aSecondClusterTellsThatCommandsGoThereNow() throws Exception {
         String[] second = {"--name", "two", "--nodes", "1", "--base-port", Integer.toString(kvctl.basePort() + 5)};
@@ -213,7 +213,8 @@ final class ClusterIT {
         assertThat(kill.out())
                 .startsWith("{\"schema\":\"kvctl/node-kill/1\"")
                 .containsPattern("\"leaders_lost\":\\[[^]]*\"g1\"");
-        kvctl.run("cluster", "logs", "leader-of:k", "--timeout", "20s").succeeds(); // The next one, once there is one.
+        // Waits for the new leader to be elected.
+        kvctl.run("cluster", "logs", "leader-of:k", "--timeout", "20s").succeeds();
         assertThat(states()).containsExactlyInAnyOrder(State.RUNNING, State.RUNNING, State.KILLED);
         assertThat(kvctl.run("get", "k", "--timeout", "20s").succeeds().out()).isEqualTo("v");
 
@@ -267,7 +268,7 @@ final class ClusterIT {
         await().atMost(20, SECONDS)
                 .until(() -> launcher.said().contains("n2 runs again (pid " + fleet.pid("n2") + ")"));
 
-        // A node that another command started is tied to the same launcher.
+        // A node that was started by another command also stops with the original launcher.
         long second = fleet.pid("n2");
         kvctl.run("cluster", "down").succeeds();
         assertThat(launcher.end().succeeds().err()).contains("was stopped by another command");
@@ -363,7 +364,7 @@ final class ClusterIT {
         return nodes().map(fleet::pid).toList();
     }
 
-    /** Those that were started once. */
+    /** Returns the names of the nodes that have been started at least once. */
     private Stream<String> nodes() {
         return NODES.stream().filter(node -> demo.state(node) != State.NEW);
     }

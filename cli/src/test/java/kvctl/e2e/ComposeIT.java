@@ -22,7 +22,7 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
-/** examples/docker as it stands, on an {@link Engine} of its own. */
+/** Runs the unmodified Docker Compose example in {@code examples/docker} on a private {@link Engine}. */
 @EnabledOnOs(OS.LINUX)
 @Tag("full")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
@@ -50,10 +50,11 @@ final class ComposeIT {
     private void act(String verb, String node) throws IOException, InterruptedException {
         if (!verb.equals("resume")) {
             compose(verb + " " + node);
-        } else if (!compose("ps --quiet --status paused " + node).isBlank()) { // Compose refuses it for the others.
+        } else if (!compose("ps --quiet --status paused " + node).isBlank()) {
+            // Compose rejects "unpause" for a container that is not paused.
             compose("unpause " + node);
         }
-        if (verb.endsWith("start")) { // kvctl's own commands of that name return when the node listens.
+        if (verb.endsWith("start")) { // Like kvctl's own "start" and "restart", return only once the node is listening.
             String ask =
                     "%s curl --silent --noproxy localhost --cacert certs/ca.pem https://localhost:%d/healthz || true"
                             .formatted(String.join(" ", engine.beside()), 7101 + NODES.indexOf(node));

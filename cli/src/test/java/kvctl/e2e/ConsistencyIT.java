@@ -12,7 +12,10 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Less consistency on real processes: the demos show what it costs, and stale reads keep what they promise. */
+/**
+ * Tests the weaker consistency levels on real processes: the demos show their anomalies, and stale reads respect their
+ * staleness bound.
+ */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class ConsistencyIT {
     private static Kvctl kvctl;
@@ -28,7 +31,10 @@ final class ConsistencyIT {
         SharedCluster.giveBack();
     }
 
-    /** Keys and faults; the demos have a key of their own. */
+    /**
+     * Asserts that the cluster is healthy, that no fault is active and that the existing key is unchanged. The demos
+     * use a separate key.
+     */
     private static void assertAsItWas() throws Exception {
         Kvctl.Ran seen = kvctl.run(
                 "-e", "wait healthy --timeout 60s", "-e", "scan demo: --no-header", "-e", "faults --no-header");
@@ -51,14 +57,14 @@ final class ConsistencyIT {
     @Test
     void whateverEndsADemoTheClusterIsAsItWas() throws Exception {
         Kvctl.Ran ran = interruptedDemo();
-        while (ran.out().contains("\ttrue\t")) { // It was quicker than the signal.
+        while (ran.out().contains("\ttrue\t")) { // Retry if the demo finished before the signal arrived.
             ran = interruptedDemo();
         }
         assertThat(ran.fails(143).out()).contains("lost-write\tfalse\t").contains("interrupted");
         assertAsItWas();
     }
 
-    /** What became of a demo that was told to end as soon as it had cut off a node. */
+    /** Starts a demo, sends it SIGTERM as soon as it has isolated a node, and returns its result. */
     private static Kvctl.Ran interruptedDemo() throws Exception {
         Kvctl.Running running = kvctl.start("demo", "lost-write");
         await().atMost(Duration.ofSeconds(60)).until(() -> running.said().contains("  isolate n"));
