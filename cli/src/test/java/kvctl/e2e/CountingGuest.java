@@ -17,34 +17,37 @@ import java.util.concurrent.locks.LockSupport;
 import redis.clients.jedis.Jedis;
 
 /**
- * Another program's client that adds one to its counters again and again, and never repeats a request itself. When one fails it
- * goes to the next node.
+ * A workload that increments counters in a loop through a third-party RESP or HTTP client. It never retries a request.
+ * When a connection fails, it connects to the next node.
  */
 final class CountingGuest {
-    /** Longer than any node takes to answer, also on a busy machine. */
+    /** Request timeout, longer than any node takes to respond even on a busy machine. */
     private static final int PATIENCE_MS = 30_000;
 
-    /** It is about what becomes of a request, not about how many there are. */
+    /** Pause between requests. The test is about the outcome of each request, not about throughput. */
     private static final long PAUSE_NS = 30_000_000;
 
-    /** Of all groups. */
+    /** Number of counter keys, enough to cover all groups. */
     static final int KEYS = 8;
 
     /** A connection to one node. */
     interface Connection extends AutoCloseable {
-        /** Fails with the answer as its message, or because there is none. */
+        /**
+         * Increments the counter. Throws if the node responds with an error, which becomes the exception message, or if
+         * no response arrives.
+         */
         void count(String key) throws Exception;
 
         @Override
         void close();
     }
 
-    /** Connects to a port of this machine. */
+    /** Opens connections to a local port with one particular client library. */
     interface Program {
         Connection connect(int port) throws Exception;
     }
 
-    /** An answer that is no success. */
+    /** Signals an HTTP error response. */
     private static final class Refused extends Exception {
         private static final long serialVersionUID = 1;
 
@@ -56,10 +59,10 @@ final class CountingGuest {
     final String name;
     final AtomicInteger acknowledged = new AtomicInteger();
 
-    /** The node said so. */
+    /** Number of requests for which the node reported an unknown outcome. */
     final AtomicInteger unknown = new AtomicInteger();
 
-    /** No answer came. */
+    /** Number of requests that received no response. */
     final AtomicInteger lost = new AtomicInteger();
 
     private final Program program;
@@ -68,7 +71,7 @@ final class CountingGuest {
     private volatile boolean stopped;
     private CompletableFuture<Void> work;
 
-    /** @param nodes listen at that port and the next ones */
+    /** Creates a workload for a cluster whose nodes listen on consecutive ports, starting at {@code basePort}. */
     CountingGuest(String name, Program program, int basePort, int nodes) {
         this.name = name;
         this.program = program;
@@ -98,7 +101,7 @@ final class CountingGuest {
                     LockSupport.parkNanos(PAUSE_NS);
                 }
             } catch (Exception e) {
-                Thread.onSpinWait(); // Nobody is there, or not any more: the next one then.
+                Thread.onSpinWait(); // The node is down, so try the next one.
             }
         }
     }
@@ -112,7 +115,8 @@ final class CountingGuest {
             if (answer.matches("(?s)(UNKNOWN|\\d+ Unknown outcome).*")) {
                 unknown.incrementAndGet();
             } else if (!answer.matches("(?s)(TRYAGAIN|CLUSTERDOWN|503) .*")) {
-                lost.addAndGet(e instanceof ConnectException ? 0 : 1); // Nobody is there to ask.
+                // A refused connection means that nothing was sent.
+                lost.addAndGet(e instanceof ConnectException ? 0 : 1);
                 throw e;
             }
         }
@@ -134,7 +138,10 @@ final class CountingGuest {
         };
     }
 
-    /** It would send again what a lost connection has not answered. */
+    /**
+     * Connects with Lettuce. Automatic reconnection is disabled because it would resend the unanswered requests of a
+     * lost connection.
+     */
     static Connection lettuce(int port) {
         RedisClient client = RedisClient.create(RedisURI.builder()
                 .withHost("127.0.0.1")
@@ -161,7 +168,7 @@ final class CountingGuest {
         }
     }
 
-    /** The length of a value is the count. */
+    /** Connects over HTTP. Each increment appends one character, so the length of the value is the count. */
     static Connection http(int port) {
         HttpClient client = HttpClient.newHttpClient();
         return new Connection() {
@@ -180,7 +187,7 @@ final class CountingGuest {
 
             @Override
             public void close() {
-                // It closes by itself.
+                // HttpClient closes its connections automatically.
             }
         };
     }

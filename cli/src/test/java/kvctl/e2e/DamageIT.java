@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Files of a cluster are damaged while nobody looks. What its user has to do then is nothing, or the one command that he is
- * told. {@code DamagedFilesTest} tries all files of a node.
+ * Corrupts or deletes files of a cluster and checks that recovery is either automatic or needs only the command that
+ * the error message suggests. {@code DamagedFilesTest} covers every file of a node.
  */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class DamageIT {
@@ -35,8 +35,10 @@ final class DamageIT {
     void D5_D11_theCommandThatADamagedNodeNamesMendsIt() throws Exception {
         kvctl = SharedCluster.take();
         kvctl.run("put", "city", "Delhi").succeeds();
+        // Write a large value, because a node whose log is still short would recover by itself from the write-ahead
+        // log.
         Path large = Files.write(
-                home.resolve("large"), new byte[1 << 20]); // A log that is short comes back from the journal.
+                home.resolve("large"), new byte[1 << 20]);
         kvctl.run("put", "large", "--from-file", large.toString()).succeeds();
         Path data = kvctl.cluster("demo").dataDir("n3");
         kvctl.awaitApplied("demo", "n3");
@@ -80,7 +82,10 @@ final class DamageIT {
         }
     }
 
-    /** The commands that 'status' names are typed as they stand there. */
+    /**
+     * Deletes the data of a majority of the nodes, then recovers by running the commands that {@code status} suggests,
+     * exactly as printed.
+     */
     private void loseMostDisks() throws Exception {
         kvctl.run("kill", "n2", "n3").succeeds();
         deleteAll(kvctl.cluster("demo").root().resolve("nodes/n2"));
@@ -140,7 +145,7 @@ final class DamageIT {
             Files.delete(file);
         }
         kvctl.run("restart", "n3").succeeds();
-        await().atMost(1, TimeUnit.MINUTES) // One that is busy is silent for a moment.
+        await().atMost(1, TimeUnit.MINUTES) // Retry, because a busy node may be briefly unresponsive.
                 .untilAsserted(() -> assertThat(
                                 kvctl.run("cluster", "status").succeeds().out().lines())
                         .filteredOn(line -> line.contains("running"))

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A topology file that was edited, applied to the cluster that runs. */
+/** Applies an edited topology file to a running cluster. */
 final class EditedFileIT {
     @TempDir
     private static Path home;

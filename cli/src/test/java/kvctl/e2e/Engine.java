@@ -14,14 +14,14 @@ import java.util.stream.Stream;
 import kvctl.cluster.local.ClusterDir;
 
 /**
- * A Docker engine of its own, in network and mount namespaces of its own: what it does to addresses, routes, filters and mounts
- * is gone with it. It fetches nothing, and its one image is made of this machine's Java, shell and curl. The program
- * {@code docker-compose} must be of version 2 or later.
+ * A private Docker daemon for tests. It runs in its own network and mount namespaces, so its changes to addresses,
+ * routes, packet filters and mounts disappear when it exits. It downloads nothing: its only image is built from this
+ * machine's Java runtime, shell and curl. Requires {@code docker-compose} version 2 or later.
  */
 final class Engine {
     static final String IMAGE = "kvctl-test-jre";
 
-    /** What kvctl needs of Java in a node and in its commands. */
+    /** The JDK modules that kvctl's nodes and commands need. */
     private static final String MODULES =
             "java.base,java.logging,java.management,java.naming,java.xml,java.sql,java.desktop,"
                     + "jdk.crypto.ec,jdk.management,jdk.net,jdk.unsupported,jdk.zipfs";
@@ -42,7 +42,7 @@ final class Engine {
             rm -r root
             """.formatted(MODULES, IMAGE);
 
-    /** Short, because a socket's name may not be long. */
+    /** The daemon's working directory. The path is short because the length of a Unix socket path is limited. */
     private final Path folder = Files.createTempDirectory(Path.of("/tmp"), "kve");
 
     private final Process daemon;
@@ -61,7 +61,7 @@ final class Engine {
         run(folder, MAKE_IMAGE);
     }
 
-    /** The programs that this machine lacks; null if it has them. */
+    /** Returns the reason why this machine cannot run the daemon, such as a missing program, or null if it can. */
     static String missing() throws InterruptedException {
         String path = System.getenv("PATH") + ":/usr/sbin:/sbin";
         for (String program : List.of("dockerd", "docker", "docker-compose", "curl")) {
@@ -83,7 +83,9 @@ final class Engine {
         return builder;
     }
 
-    /** What a shell script prints there that finds the engine. */
+    /**
+     * Runs a shell script against this daemon in the given directory, asserts that it succeeds and returns its output.
+     */
     String run(Path where, String script) throws IOException, InterruptedException {
         Process process = shell(script).directory(where.toFile()).start();
         String said = new String(process.getInputStream().readAllBytes(), UTF_8);
@@ -91,12 +93,14 @@ final class Engine {
         return said;
     }
 
-    /** Words to stand before a command that is to run on the engine's host, where ports are published. */
+    /**
+     * Returns the prefix that runs a command in the daemon's network namespace, where container ports are published.
+     */
     List<String> beside() {
         return List.of("nsenter", "--target", Long.toString(daemon.pid()), "--net");
     }
 
-    /** Containers end with the engine. */
+    /** Stops the daemon together with its containers and deletes its files. */
     public void close() throws IOException, InterruptedException {
         List<ProcessHandle> below = new ArrayList<>(daemon.descendants().toList());
         daemon.destroy();

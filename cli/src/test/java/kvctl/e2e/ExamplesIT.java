@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What examples/ shows, run as it stands against a real cluster. */
+/** Runs the scripts in {@code examples/} against a real cluster. */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class ExamplesIT {
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
@@ -41,7 +41,7 @@ final class ExamplesIT {
     @Test
     void theWordCountIsRightAndTheTourEndsWell() throws Exception {
         kvctl.up("-f", movedTopology("three-nodes.yaml"));
-        if (LONG) { // It has 3,800 lines.
+        if (LONG) { // Skipped in ordinary builds because the script has 3,800 lines.
             kvctl.run("-f", EXAMPLES.resolve("wordcount.kv").toString()).succeeds();
             assertThat(kvctl.run("get", "word:cruel").succeeds().out()).isEqualTo("I");
         }
@@ -49,7 +49,10 @@ final class ExamplesIT {
         assertThat(tour.out()).contains("hello, world", "INDIA GATE", "That was the tour.");
     }
 
-    /** Three groups of three: the second and third join under load, then the first leaves and its nodes stop. */
+    /**
+     * Uses three groups of three nodes. The second and third group join under load, then the first group leaves and its
+     * nodes stop.
+     */
     @Tag("long")
     @Test
     void scalingOutLosesNoKeyAndFailsNoRequest() throws Exception {
@@ -81,7 +84,7 @@ final class ExamplesIT {
                 .hasSize(3);
     }
 
-    /** The example on ports that are free here. */
+    /** Copies an example topology file, replaces its ports with free ones, and returns the path of the copy. */
     private String movedTopology(String name) throws IOException {
         Matcher ports = Pattern.compile("port: (\\d+)").matcher(Files.readString(EXAMPLES.resolve(name)));
         int[] next = {kvctl.basePort()};

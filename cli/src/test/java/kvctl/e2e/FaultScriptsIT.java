@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Rows of the fault matrix, each as a script that people can run, one after the other on the same cluster. */
+/** Runs the example scripts that demonstrate the rows of the fault matrix, one after another on the same cluster. */
 final class FaultScriptsIT {
     @TempDir
     static Path temp;
@@ -38,8 +38,8 @@ final class FaultScriptsIT {
     @MethodSource("scripts")
     void doesWhatItSays(FaultScript script) throws Exception {
         String text = script.text();
-        // What a script pipes into finds the cluster by the environment of the command's process, and a check writes
-        // what it has found into the folder of that.
+        // Some scripts need a separate process: a command that the script pipes into finds the cluster through the
+        // process environment, and a failed check writes its findings to the working directory.
         boolean isAlone = text.contains("\\|") || text.contains("VIOLATED");
         Kvctl user = isAlone ? kvctl.inside("", List.of("env", "-C", temp.toString()), Map.of()) : kvctl;
         user.run("-f", script.file().toString(), "--echo").succeeds();
@@ -50,7 +50,9 @@ final class FaultScriptsIT {
                 .isEmpty();
     }
 
-    /** A disk of its own that is full to the last byte, where this machine lets people mount one. */
+    /**
+     * Completely fills a private file system. The test is skipped if this machine does not allow unprivileged mounts.
+     */
     @Test
     void D12_nodesWithoutADiskToWriteOnServeReadsAndGoOnWithoutARestart() throws Exception {
         assumeThat(mountsAllowed()).as("unshare --map-root-user --mount").isTrue();

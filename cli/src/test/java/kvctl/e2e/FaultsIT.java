@@ -14,7 +14,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Links, disks and clocks of real processes, broken and healed as a user does it. */
+/** Injects and heals network, disk and clock faults in real processes with the same commands that a user would run. */
 final class FaultsIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
@@ -72,7 +72,7 @@ final class FaultsIT {
                         .out())
                 .isEqualTo("during");
 
-        // Over before anybody could prove it, which is no reason to say that it does not hold.
+        // This fault expires before it can be verified, which must not be reported as a failure.
         kvctl.run("cut", "n1>n2", "--for", "1ms").succeeds();
     }
 
@@ -117,7 +117,7 @@ final class FaultsIT {
                 .succeeds();
         assertThat(kvctl.run("faults", "--no-header").succeeds().out()).contains("f1\tdisk n1", "f2\tdelay n2-n3");
         kvctl.run("heal", "f1").succeeds();
-        kvctl.run("heal", "f1").succeeds(); // Nor does it matter whether it ended by itself.
+        kvctl.run("heal", "f1").succeeds(); // Healing a fault that is no longer active succeeds, even if it expired.
         assertThat(kvctl.run("heal", "f99").fails(7).err()).contains("There is no fault 'f99'");
         assertThat(kvctl.run("-e", "faults --no-header", "-e", "heal", "-e", "disk n2 slow 1ms")
                         .succeeds()
@@ -131,7 +131,7 @@ final class FaultsIT {
         assertThat(put.err()).contains("f2 (cut all", "'kvctl heal' ends ");
     }
 
-    /** Until a fault is in force that is another than {@code before}; says what it is. */
+    /** Waits until the active fault differs from {@code before}, and returns it as a script. */
     private String awaitFault(Kvctl.Running maker, String before) {
         String[] seen = {""};
         await().atMost(PATIENCE).until(() -> {

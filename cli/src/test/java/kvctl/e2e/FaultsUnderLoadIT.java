@@ -27,11 +27,12 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Real node processes under a steadily writing client: leaders killed, everything killed at once, leaders stopped.
- * Every writer appends 1, 2, 3, ... to a key of its own; at the end each key holds every acknowledged number once and
- * in order, and none twice. Prints the longest time without any acknowledged write.
+ * Tests real node processes under continuous writes while leaders are killed, all nodes are killed at once, or leaders
+ * are paused. Each writer appends 1, 2, 3, ... to its own key. At the end, each key must contain every acknowledged
+ * number in order, and no number twice. The test prints the longest time without an acknowledged write.
  *
- * <p>Few rounds by default; {@code -Dkvctl.rounds=full} runs 20 leader kills, 5 kills of all and 10 stops.
+ * <p>Only a few rounds run by default. {@code -Dkvctl.rounds=full} kills a leader 20 times, kills all nodes 5 times and
+ * pauses a leader 10 times.
  */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class FaultsUnderLoadIT {
@@ -112,7 +113,7 @@ final class FaultsUnderLoadIT {
         verify("SIGSTOP of the leader", FULL ? 10 : 1);
     }
 
-    /** Every writer gets some more acknowledged. */
+    /** Waits until every writer has had three more writes acknowledged. */
     private void awaitWrites() {
         List<Integer> before =
                 writers.stream().map(writer -> writer.confirmed.get()).toList();
@@ -162,7 +163,10 @@ final class FaultsUnderLoadIT {
         assertThat(acknowledged.get()).isGreaterThan((long) rounds * WRITERS);
     }
 
-    /** The longest time between two acknowledgements, whoever got them; the cluster's start does not count. */
+    /**
+     * Tracks the longest time between two acknowledgements across all writers. The time before the first
+     * acknowledgement, while the cluster starts, is not counted.
+     */
     private static final class Gap {
         private long lastNanos;
         private long longestNanos;
@@ -196,7 +200,7 @@ final class FaultsUnderLoadIT {
             try {
                 for (int number = 1; !stop; number++) {
                     append(number);
-                    LockSupport.parkNanos(PAUSE_NS); // The nodes need the processors, too.
+                    LockSupport.parkNanos(PAUSE_NS); // Leave CPU time for the nodes.
                 }
             } catch (RuntimeException e) {
                 failure = e;

@@ -17,7 +17,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Clients by HTTP and RESP count while nodes end and shards move; then what they counted is compared with what is there. */
+/**
+ * Increments counters through HTTP and RESP clients while nodes are restarted or killed and shards migrate, then
+ * compares the acknowledged increments with the stored values.
+ */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 @Tag("long")
 final class GuestsIT {
@@ -79,7 +82,7 @@ final class GuestsIT {
         void run() throws Exception;
     }
 
-    /** Does it while all count. */
+    /** Runs {@code step} while all workloads are incrementing their counters. */
     private void counting(Step step) throws Exception {
         guests.forEach(CountingGuest::start);
         try {
@@ -100,7 +103,8 @@ final class GuestsIT {
 
     private int counted(CountingGuest guest) {
         int port = kvctl.basePort();
-        try (KvClient client = Kvctl.client(port, port + 1, port + 2)) { // Any of them may have been killed.
+        try (KvClient client = Kvctl.client(port, port + 1, port + 2)) {
+            // List all nodes, because any of them may have been killed.
             return IntStream.range(0, CountingGuest.KEYS)
                     .mapToObj(i -> client.get(guest.key(i)))
                     .mapToInt(value ->

@@ -11,8 +11,9 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Hosts {@code db1}, {@code db2} and so on, each a network namespace with an address of its own, and a switch between them in one
- * more. They reach nothing else, and nothing of them is left when their processes are gone, which end by themselves.
+ * A virtual network of hosts named {@code db1}, {@code db2} and so on. Each host is a Linux network namespace with its
+ * own IP address, and one additional namespace holds the switch that connects them. The hosts cannot reach any other
+ * network. A namespace disappears when its processes have exited, which they eventually do even without cleanup.
  */
 final class Hosts {
     private static final int LIFE_S = 1800;
@@ -20,7 +21,7 @@ final class Hosts {
     private final Path names;
     private final List<String> addresses = new ArrayList<>();
 
-    /** One process in each namespace, which keeps it; the first is the switch's. */
+    /** One process per namespace, which keeps that namespace alive. The first one belongs to the switch. */
     private final List<Process> keepers = new ArrayList<>();
 
     Hosts(Path folder, int count) throws IOException, InterruptedException {
@@ -42,7 +43,7 @@ final class Hosts {
         }
     }
 
-    /** What keeps this machine from having such hosts; null: nothing. */
+    /** Returns the reason why this machine cannot create network namespaces, or null if it can. */
     static String missing() throws InterruptedException {
         try {
             Process tried = shell("unshare --net --mount ip link set lo up");
@@ -75,7 +76,7 @@ final class Hosts {
         assertThat(process.waitFor()).as("%s: %s", script, said).isZero();
     }
 
-    /** In place: each host has this very file as its own. */
+    /** Rewrites the hosts file in place, because every host has this same file bind-mounted as {@code /etc/hosts}. */
     private void tellNames() throws IOException {
         StringBuilder text = new StringBuilder("127.0.0.1 localhost\n");
         for (int host = 1; host < addresses.size(); host++) {
@@ -84,12 +85,15 @@ final class Hosts {
         Files.writeString(names, text);
     }
 
-    /** Words to stand before a command that is to run on that host; 0: beside the switch, where all can be reached. */
+    /**
+     * Returns the prefix that runs a command on the given host. Host 0 is the namespace of the switch, from which all
+     * hosts are reachable.
+     */
     List<String> on(int host) {
         return List.of("nsenter", "--target", Long.toString(keepers.get(host).pid()), "--net", "--mount");
     }
 
-    /** The host's link goes down: nothing gets in or out, and nobody is told. */
+    /** Takes the host's link down, so that packets are silently dropped in both directions. */
     void unplug(int host) throws IOException, InterruptedException {
         in(0, "ip link set db" + host + " down");
     }
@@ -98,7 +102,7 @@ final class Hosts {
         in(0, "ip link set db" + host + " up");
     }
 
-    /** The host is found under its name, and nowhere else than before, only at another address. */
+    /** Gives the host a new IP address. Its name stays the same and resolves to the new address. */
     void move(int host) throws IOException, InterruptedException {
         addresses.set(host, "10.77.0." + (100 + host));
         in(host, "ip addr flush dev eth0 && ip addr add " + addresses.get(host) + "/24 dev eth0");

@@ -21,7 +21,10 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Three nodes on three {@link Hosts}, and cables that are pulled: what holds on loopback holds there. */
+/**
+ * Runs three nodes on three {@link Hosts} and takes their links down, to check that the guarantees tested on the
+ * loopback interface also hold on a real network.
+ */
 @EnabledOnOs(OS.LINUX)
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class HostsIT {
@@ -33,7 +36,7 @@ final class HostsIT {
     private Hosts hosts;
     private Kvctl user;
 
-    /** Beside the switch. */
+    /** Runs commands in the namespace of the switch, from which all hosts are reachable. */
     private Kvctl kvctl;
 
     private Path topology;
@@ -90,7 +93,7 @@ final class HostsIT {
         kvctl.run("wait", "healthy", "--timeout", "90s").succeeds();
     }
 
-    /** As {@link Tour.Hands}. */
+    /** Kills, restarts, starts, pauses or resumes a node. Implements {@link Tour.Hands}. */
     private void act(String verb, String node) throws IOException, InterruptedException {
         Process process = running.get(node).process();
         switch (verb) {
@@ -130,7 +133,7 @@ final class HostsIT {
         assertThat(kvctl.run("get", "k", "--from", leader).succeeds().out()).isEqualTo("after");
     }
 
-    /** With TLS and tokens, as where other machines are. */
+    /** Enables TLS and token authentication, as a deployment on several machines would. */
     private void guard() throws Exception {
         kvctl.run("cluster", "certs", "-f", topology.toString()).succeeds();
         String certs = temp.resolve("certs").toString();
@@ -168,7 +171,10 @@ final class HostsIT {
         kvctl.run("wait", "healthy", "--timeout", "30s").succeeds();
     }
 
-    /** TCP would wait for as long again as the link was down before it tries once more. */
+    /**
+     * Recovery must not depend on TCP retransmission, whose exponential backoff can wait as long again as the link was
+     * down.
+     */
     @Test
     @Tag("full")
     void aNodeIsBackSoonAfterALongCut() throws Exception {

@@ -29,25 +29,34 @@ import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.view.Survey;
 import kvctl.protocol.NodeStatus;
 
-/** Runs the shipped jar as a user of one home would, with a range of ports for himself. */
+/**
+ * Runs commands of the packaged kvctl jar as a user would, with a dedicated home directory and a dedicated range of
+ * ports.
+ */
 final class Kvctl {
-    /** A command that takes longer hangs; one types all of the READMEs. */
+    /**
+     * A command that takes longer than this is considered hung. The limit is high because one command runs all the
+     * README examples.
+     */
     private static final long MAX_SECONDS = 1_100;
 
     /**
-     * What a request has that is to succeed: on a busy machine any process may be away for some seconds, and others
-     * elect leaders because of that. Where one is to fail, or to be quick, the test says so.
+     * Timeout for requests that are expected to succeed. On a busy machine any process may stall for several seconds,
+     * which can trigger elections. Tests that expect a failure or a fast response set their own timeout.
      */
     private static final int PATIENCE_S = 60;
 
-    /** Which of the processes that run tests side by side this is, from 1 on. */
+    /** The 1-based index of this JVM among the test JVMs that run in parallel. */
     static final int FORK = Integer.getInteger("kvctl.fork", 1);
 
     private static final int FORKS = 4;
 
     private static final int PORTS = 22_000 / FORKS;
 
-    /** A third of what a node of a short test does would be to compile code that it hardly runs again. */
+    /**
+     * JVM option that delays JIT compilation. Without it, a node in a short test spends a third of its CPU time
+     * compiling code that it rarely runs again.
+     */
     static final String QUICK_NODES = "--jvm-arg=-XX:CompileThresholdScaling=10";
 
     private final Path home;
@@ -58,7 +67,7 @@ final class Kvctl {
     private final Map<String, String> environment;
     private int runs;
 
-    /** What a command did. */
+    /** The exit code, standard output and standard error of a finished command. */
     record Ran(int code, String out, String err) {
         Ran succeeds() {
             assertThat(code).as("%s%n%s", out, err).isZero();
@@ -71,7 +80,7 @@ final class Kvctl {
         }
     }
 
-    /** A command that still runs. */
+    /** A command that is still running, and the files that receive its output. */
     record Running(Process process, Path out, Path err) {
         String said() {
             return read(err);
@@ -83,14 +92,19 @@ final class Kvctl {
         }
     }
 
-    /** Its nodes start from the archive that all tests share: that is half the work of a start. */
+    /**
+     * Creates a runner whose nodes use the class data sharing (CDS) archive that all tests share, which halves their
+     * startup cost.
+     */
     Kvctl(Path home) throws IOException {
         this(home, Shipped.COMMAND, Shipped.cache());
     }
 
     /**
-     * @param jar runs instead of the shipped one
-     * @param cache where it looks for archives of classes
+     * Creates a runner for a specific jar.
+     *
+     * @param jar the jar to run instead of the packaged one
+     * @param cache the directory in which kvctl looks for class data sharing (CDS) archives
      */
     Kvctl(Path home, Path jar, Path cache) throws IOException {
         this.home = home;
@@ -99,7 +113,7 @@ final class Kvctl {
         this.basePort = freePorts(9);
         this.prefix = List.of();
         this.environment = Map.of();
-        // Who cuts the tests short ends their group of processes, and detached nodes are in none.
+        // Aborting the tests terminates their process group, but detached nodes are not in that group.
         Runtime.getRuntime().addShutdownHook(new Thread(this::signalNodes, "last-nodes"));
     }
 
@@ -112,7 +126,10 @@ final class Kvctl {
         this.environment = environment;
     }
 
-    /** The same user elsewhere: his commands run behind these words, with more in their environment. */
+    /**
+     * Returns a runner with the same jar and ports that uses a subdirectory as its home, starts each command with the
+     * given prefix, and sets additional environment variables.
+     */
     Kvctl inside(String place, List<String> words, Map<String, String> more) {
         return new Kvctl(this, home.resolve(place), words, more);
     }
@@ -125,7 +142,11 @@ final class Kvctl {
         return basePort;
     }
 
-    /** As patient as the commands. @param ports of nodes, one of them running; the others are found */
+    /**
+     * Creates a client with the same request timeout as the commands.
+     *
+     * @param ports ports of nodes, of which at least one must be running; the client discovers the others
+     */
     static KvClient client(int... ports) {
         return KvClient.builder()
                 .endpoints(IntStream.of(ports)
@@ -139,7 +160,10 @@ final class Kvctl {
         return ClusterDir.of(home, name);
     }
 
-    /** In this process, unless it is about another jar or another place. */
+    /**
+     * Runs a command and waits for its result. The command runs in this JVM unless this runner has a different jar, a
+     * command prefix or additional environment variables.
+     */
     Ran run(String... words) throws IOException, InterruptedException {
         if (!jar.equals(Shipped.COMMAND) || !prefix.isEmpty() || !environment.isEmpty()) {
             return runAlone(words);
@@ -150,7 +174,10 @@ final class Kvctl {
         return InProcess.SHIPPED.run(own, words);
     }
 
-    /** As a process, for a command that is to be alone: with the locks of its process, and its signals. */
+    /**
+     * Runs a command in a separate process and waits for its result. Use this for commands that need their own file
+     * locks or signal handling.
+     */
     Ran runAlone(String... words) throws IOException, InterruptedException {
         Running running = start(words);
         try {
@@ -161,9 +188,10 @@ final class Kvctl {
     }
 
     /**
-     * Starts a cluster and leaves it running, with {@link #QUICK_NODES}.
+     * Starts a cluster with {@link #QUICK_NODES} and leaves it running.
      *
-     * @param words without {@code -f} it gets the ports from {@link #basePort} on
+     * @param args additional arguments for {@code cluster up}; without {@code -f}, the nodes use ports starting at
+     *     {@link #basePort}
      */
     Ran up(String... words) throws IOException, InterruptedException {
         List<String> all = new ArrayList<>(List.of("cluster", "up", "--detach", "--wait", "120s", QUICK_NODES));
@@ -174,7 +202,7 @@ final class Kvctl {
         return run(all.toArray(String[]::new)).succeeds();
     }
 
-    /** Runs a shell script, which finds this jar in {@code $KVCTL}. */
+    /** Runs a shell script in which {@code $KVCTL} is the command that starts this runner's jar. */
     Ran script(Path script) throws IOException, InterruptedException {
         return script("sh", script);
     }
@@ -200,9 +228,9 @@ final class Kvctl {
         List<String> words = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-XX:TieredStopAtLevel=1",
-                "-XX:CompileThresholdScaling=5", // As the launcher script has it.
+                "-XX:CompileThresholdScaling=5", // Same as in the launcher script.
                 "-XX:+UnlockDiagnosticVMOptions",
-                "-XX:ArchiveRelocationMode=0", // That, too.
+                "-XX:ArchiveRelocationMode=0", // Same as in the launcher script.
                 "-XX:+UseSerialGC",
                 "-XX:-UsePerfData"));
         Path archive = new CdsArchive(Map.of("XDG_CACHE_HOME", cache.toString()), jar).command();
@@ -237,8 +265,9 @@ final class Kvctl {
     }
 
     /**
-     * Until the node has applied all that its groups have committed. A majority has a write when it is answered, and a
-     * node that lacks it gets it later: over what a test has done to its files meanwhile.
+     * Waits until the node has applied all entries that its groups have committed. An acknowledged write is only
+     * guaranteed to be on a majority. A lagging node would receive it later and overwrite any changes that the test has
+     * made to its files in the meantime.
      */
     void awaitApplied(String cluster, String node) {
         ClusterDir dir = cluster(cluster);
@@ -257,8 +286,8 @@ final class Kvctl {
     }
 
     /**
-     * Ends everything that a test may have left. Nodes without a launcher are killed: that takes a tenth of the time,
-     * and to bring clusters down in order has tests of its own.
+     * Terminates all processes that a test may have left behind. Nodes without a launcher are killed, which takes a
+     * tenth of the time of a graceful shutdown. Graceful shutdown has its own tests.
      */
     void cleanUp() throws IOException, InterruptedException {
         if (clusters().stream()
@@ -272,11 +301,11 @@ final class Kvctl {
         killNodes();
     }
 
-    /** Without a word to anybody. */
+    /** Kills all nodes in this home directory without a graceful shutdown, and waits for them to exit. */
     void killNodes() {
         if (!nodes().isEmpty()) {
             await().atMost(MAX_SECONDS, TimeUnit.SECONDS).until(() -> {
-                signalNodes(); // Some may have been about to start.
+                signalNodes(); // Repeat the kill, because some nodes may have been about to start.
                 return nodes().isEmpty();
             });
         }
@@ -293,7 +322,10 @@ final class Kvctl {
         }
     }
 
-    /** Not by their names: a disk of its own has a folder lost+found there. */
+    /**
+     * Returns the clusters that run external programs. The directories are opened by path and not by cluster name,
+     * because a separately mounted disk also has a {@code lost+found} directory there.
+     */
     private List<ClusterDir> ofPrograms() {
         return clusters().stream()
                 .map(name -> new ClusterDir(home.resolve("clusters").resolve(name)))
@@ -321,8 +353,8 @@ final class Kvctl {
     }
 
     /**
-     * The first of so many ports in a row that nobody listens on; below those that systems give to clients. Test
-     * processes that run side by side have ranges of their own: a node that is down now keeps its port.
+     * Returns the first of {@code count} consecutive free ports below the ephemeral port range. Parallel test JVMs use
+     * disjoint ranges, so that a node's port is not taken while the node is down.
      */
     private static int freePorts(int count) throws IOException {
         int range = 10_000 + (FORK - 1) % FORKS * PORTS;

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("alone")
 @Timeout(value = 30, unit = TimeUnit.MINUTES)
 final class LargeDataSoakIT {
-    /** With values of 1,400 bytes, more than ten times the default heap of 128 MiB. */
+    /** With 1,400-byte values, this many keys take more than ten times the default heap of 128 MiB. */
     private static final int KEYS = 1_000_000;
 
     private static final String RANDOM_WRITES = "bench --clients 32 --mix 0/100 --value-size 1400 --duration 10m";
