@@ -24,12 +24,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Every lesson runs to its end on a cluster as people start it, one after the other. */
+/**
+ * Runs the interactive lessons to completion, one after another, on a cluster that is started as a user would start it.
+ */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class LessonIT {
     private static final Pattern COPIES = Pattern.compile("(?m)^kvctl_snapshots_received_total (\\d+)$");
 
-    /** A name that the lesson has not replaced; the tag of its lock is none. */
+    /**
+     * Matches a placeholder that the lesson has not substituted. The hash tag in the lesson's lock key also uses braces
+     * and is excluded.
+     */
     private static final Pattern UNNAMED = Pattern.compile("\\{(?!lesson}:lock)");
 
     private static final Path LECTURE = Path.of("../examples/lecture.kv");
@@ -48,8 +53,9 @@ final class LessonIT {
 
     @Test
     void aWrongGuessIsToldAndTheTeacherMayStop(@TempDir Path home) throws Exception {
+        // This leaves the group without a leader for several seconds.
         String first =
-                "$KVCTL -e 'clock all rate 0.2' -e 'pause leader-of:lesson'"; // Nobody leads for some seconds then.
+                "$KVCTL -e 'clock all rate 0.2' -e 'pause leader-of:lesson'";
         Path script = Files.writeString(
                 home.resolve("guess.sh"), "printf '\\n3\\n\\n2\\nq\\n' | " + first + " -e 'lesson retry'\n");
         assertThat(kvctl.script(script).succeeds().out())
@@ -60,7 +66,7 @@ final class LessonIT {
     @Test
     void ctrlCEndsTheCommandThatRunsAndTheClusterIsSetRight() throws Exception {
         Kvctl.Ran ended = interrupted();
-        while (ended.out().contains("The answer is ")) { // The command had ended before the signal came.
+        while (ended.out().contains("The answer is ")) { // Retry if the command finished before the signal arrived.
             ended = interrupted();
         }
         assertThat(ended.fails(130).out()).doesNotContain("A leader needs two of three");
@@ -70,7 +76,8 @@ final class LessonIT {
     }
 
     private Kvctl.Ran interrupted() throws Exception {
-        // A build that was started in the background ignores SIGINT, and so do its children; this undoes it.
+        // A build that was started in the background ignores SIGINT, and its children inherit that. Restore the default
+        // handling.
         Kvctl.Running lesson = kvctl.inside("", List.of("env", "--default-signal=INT"), Map.of())
                 .start("lesson", "nobody-wins", "--auto");
         try {
@@ -85,7 +92,7 @@ final class LessonIT {
         }
     }
 
-    /** Copies that the nodes have got from their leaders since they were started. */
+    /** Returns the total number of snapshots that the nodes have received from their leaders since they started. */
     private static long copies(ClusterDir cluster) throws Exception {
         long all = 0;
         for (Endpoints.Node node : cluster.endpoints().nodes()) {
@@ -114,7 +121,10 @@ final class LessonIT {
                 .toList();
     }
 
-    /** Those that {@code PlaybackTest} gives on virtual time, the one of the tests above, and 'behind' with its 13,000 writes run here in long rounds only. */
+    /**
+     * Ordinary builds run only three lessons here. Long rounds add those that {@code PlaybackTest} runs in virtual
+     * time, those that the tests above use, and "behind", which makes 13,000 writes.
+     */
     @Test
     void eachGoesAsItSaysOnThreeNodesInTwoGroups() throws Exception {
         kvctl.run("join", "g2", "n1", "n2", "n3", "--wait").succeeds();

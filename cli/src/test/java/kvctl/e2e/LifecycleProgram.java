@@ -12,7 +12,10 @@ import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.ProcessRef.Life;
 import kvctl.text.UserException;
 
-/** Takes a node of a {@link LocalCluster} through all its states, then leaves it paused and waits to be killed. */
+/**
+ * A test program that takes a node of a {@link LocalCluster} through all lifecycle states, then leaves the node paused
+ * and waits to be killed.
+ */
 final class LifecycleProgram {
     private LifecycleProgram() {}
 

@@ -26,11 +26,17 @@ import kvctl.Chromium;
 import kvctl.cli.core.output.Json;
 import kvctl.cluster.local.ProcessRef;
 
-/** A page in a real browser that is looked at and clicked while it lives, by the browser's protocol for tools. */
+/**
+ * Drives a page in a real Chromium browser through the Chrome DevTools Protocol, so that tests can inspect it and click
+ * on it.
+ */
 public final class LivePage implements AutoCloseable {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-    /** On a busy machine a question now and then gets no answer, while the page and later questions do well. */
+    /**
+     * Time after which a polled expression is evaluated again. On a busy machine a request occasionally gets no
+     * response, although the page and later requests work.
+     */
     private static final Duration ASK_AGAIN_AFTER = Duration.ofSeconds(10);
 
     private static final int OVERDUE_S = 2;
@@ -52,7 +58,11 @@ public final class LivePage implements AutoCloseable {
                 .join();
     }
 
-    /** @param directory for what the browser writes down */
+    /**
+     * Starts a browser and opens {@code url}.
+     *
+     * @param directory the browser's profile directory
+     */
     public static LivePage open(Path directory, String url) throws Exception {
         List<String> command =
                 Chromium.command(directory, "--window-size=1280,720", "--remote-debugging-port=0", "about:blank");
@@ -66,12 +76,14 @@ public final class LivePage implements AutoCloseable {
         LivePage page =
                 new LivePage(process, await().atMost(PATIENCE).until(() -> socket(pages), found -> found != null));
         if (!url.equals("about:blank")) {
-            page.open(url); // Not on the command line: a load that fails while the browser starts is told to nobody.
+            // The URL is not passed on the command line, because a page load that fails during browser startup is not
+            // reported.
+            page.open(url);
         }
         return page;
     }
 
-    /** For the message of a failure: where the page is, what it says, and what came of its requests. */
+    /** Describes the page for a failure message: its URL, its text and the status of its resource requests. */
     String account() {
         return ask("[location.href, document.readyState, document.body?.innerText, ...performance"
                 + ".getEntriesByType('resource').map(each => each.name + ' ' + each.responseStatus)].join(' | ')");
@@ -85,7 +97,7 @@ public final class LivePage implements AutoCloseable {
         return found.find() ? URI.create(found.group(1)) : null;
     }
 
-    /** A message may come in parts. */
+    /** Reassembles fragmented WebSocket messages and queues the complete ones. */
     private static final class Answers implements WebSocket.Listener {
         private final BlockingQueue<String> whole;
         private final StringBuilder parts = new StringBuilder();
@@ -110,7 +122,10 @@ public final class LivePage implements AutoCloseable {
         return call(method, parameters, PATIENCE);
     }
 
-    /** While an answer is overdue the browser is asked for something else, in case the answer only waits to be read. */
+    /**
+     * Sends a DevTools request and waits for its response. While the response is overdue, sends dummy requests in case
+     * the response is ready but has not been read yet.
+     */
     private String call(String method, String parameters, Duration patience) {
         int id = ++asked;
         send(id, method, parameters);
@@ -135,13 +150,13 @@ public final class LivePage implements AutoCloseable {
                 .join();
     }
 
-    /** What an expression in the page is now, as text. */
+    /** Evaluates a JavaScript expression in the page and returns its value as a string. */
     public String ask(String expression) {
         return ask(expression, PATIENCE);
     }
 
     private String ask(String expression, Duration patience) {
-        // In letters that no JSON has to encode.
+        // Return the value as Base64, so that it needs no JSON unescaping.
         String encoded =
                 "Promise.resolve(" + expression + ").then(it => btoa(unescape(encodeURIComponent(String(it)))))";
         String answer = call(
@@ -153,7 +168,7 @@ public final class LivePage implements AutoCloseable {
         return new String(Base64.getDecoder().decode(value.group(1)), UTF_8);
     }
 
-    /** Waits until an expression is this. */
+    /** Waits until a JavaScript expression evaluates to {@code expected}. */
     public void until(String expression, String expected) {
         await(expression)
                 .atMost(PATIENCE)
@@ -162,13 +177,16 @@ public final class LivePage implements AutoCloseable {
                         () -> assertThat(ask(expression, ASK_AGAIN_AFTER)).isEqualTo(expected));
     }
 
-    /** An expression for the button with that text in the element of a selector. */
+    /**
+     * Returns a JavaScript expression that finds the enabled button with the given label inside the element that
+     * matches a CSS selector.
+     */
     public static String button(String within, String label) {
         return "[...document.querySelectorAll('" + within
                 + " button:enabled')].find(each => each.textContent.includes('" + label + "'))";
     }
 
-    /** Clicks with the mouse into the middle of what an expression finds. */
+    /** Clicks the center of the element that a JavaScript expression evaluates to. */
     public void click(String element) {
         until("!!(" + element + ")", "true");
         String[] place = ask("(box => [box.x + box.width / 2, box.y + box.height / 2])(" + element
@@ -189,7 +207,10 @@ public final class LivePage implements AutoCloseable {
                         answer -> !answer.contains("\"errorText\""));
     }
 
-    /** Leaves the page first, so that nothing of it is taken for the new one, and the same address is loaded again. */
+    /**
+     * Loads {@code url} after navigating to a blank page. This prevents the old content from being mistaken for the new
+     * page, and forces a reload if the URL is the same.
+     */
     public void openAnew(String url) {
         open("about:blank");
         until("location.href", "about:blank");
@@ -201,7 +222,7 @@ public final class LivePage implements AutoCloseable {
         call("Emulation.setDeviceMetricsOverride", size.formatted(width, height));
     }
 
-    /** @param colors {@code light} or {@code dark} */
+    /** Emulates the user's preferred color scheme, either {@code light} or {@code dark}. */
     public void prefer(String colors) {
         call(
                 "Emulation.setEmulatedMedia",
@@ -212,12 +233,12 @@ public final class LivePage implements AutoCloseable {
         return picture("png", "\"optimizeForSpeed\":true");
     }
 
-    /** What it looks like, as WebP. */
+    /** Returns a screenshot of the page in WebP format. */
     byte[] picture() {
         return picture("webp", "\"quality\":85");
     }
 
-    /** The same of one element, in a quality that suits many pictures. */
+    /** Returns a WebP screenshot of one element, at a lower quality that suits the many frames of an animation. */
     byte[] pictureOf(String selector) {
         String box =
                 ask("(box => JSON.stringify({x: box.x, y: box.y, width: box.width, height: box.height, scale: 1}))("
@@ -240,7 +261,7 @@ public final class LivePage implements AutoCloseable {
         List<ProcessRef> known =
                 all.stream().flatMap(each -> ProcessRef.of(each.pid()).stream()).toList();
         all.forEach(ProcessHandle::destroy);
-        // Or one writes into a directory that is being deleted.
+        // Wait for all browser processes to exit, or one of them could write to a directory that is being deleted.
         await().atMost(PATIENCE).until(() -> known.stream().allMatch(each -> each.life() == ProcessRef.Life.GONE));
     }
 }

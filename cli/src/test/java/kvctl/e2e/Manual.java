@@ -12,10 +12,12 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * What a page in Markdown gives its reader to type, in its order: fenced blocks marked {@code sh}, which people paste as they
- * stand. A block marked {@code text} behind one, with at most one line between them, shows what its last command prints.
+ * The runnable examples of one Markdown documentation page, in page order. Fenced blocks marked {@code sh} contain
+ * commands that readers paste verbatim. A block marked {@code text} that follows with at most one line of intervening
+ * prose shows the output of the last command.
  *
- * <p>Blocks of YAML and Java are files that have their names in the text beside them: {@code topology.yaml}, {@code class Hello}.
+ * <p>YAML and Java blocks are sample files. Their file names are taken from the surrounding text
+ * ({@code topology.yaml}) or from the class declaration ({@code class Hello}).
  */
 final class Manual {
     private static final String FENCE = "```";
@@ -27,21 +29,24 @@ final class Manual {
     private final List<Sample> samples = new ArrayList<>();
 
     /**
-     * Commands that are pasted together.
+     * A block of commands that are pasted together.
      *
-     * @param place file and line
-     * @param result what the last one prints; empty if the page does not say
+     * @param location the file name and line number of the block
+     * @param expectedOutput the output of the last command, or empty if the page does not show it
      */
     record Block(String place, List<String> lines, List<String> result) {}
 
-    /** A file that the reader is to save. */
+    /** A file that the page tells the reader to save. */
     record Sample(String name, String text) {}
 
     private Manual(String file) {
         this.file = file;
     }
 
-    /** All pages below a folder that have something to type, the first page first. */
+    /**
+     * Parses all Markdown pages under {@code root} and returns those that contain commands, with the top-level README
+     * first.
+     */
     static List<Manual> all(Path root) throws IOException {
         List<Manual> pages = new ArrayList<>();
         for (String file : files(root)) {
@@ -54,7 +59,7 @@ final class Manual {
         return pages;
     }
 
-    /** All pages below a folder, without what builds have made. */
+    /** Returns the relative paths of all Markdown files under {@code root}, excluding build output. */
     static List<String> files(Path root) throws IOException {
         try (Stream<Path> all = Files.walk(root)) {
             return all.map(path -> root.relativize(path).toString())
@@ -91,7 +96,7 @@ final class Manual {
                             save(name.group(1) + ".java", inside);
                         }
                     }
-                    default -> {} // It is to be read, not to be typed.
+                    default -> {} // Other blocks are only meant to be read.
                 }
                 i = end;
             }
@@ -121,7 +126,7 @@ final class Manual {
         return List.of();
     }
 
-    /** In the paragraph before a block, or else in the text behind it. */
+    /** Finds the file name of a YAML block in the preceding paragraph, or else in the text after the block. */
     private static Optional<String> name(List<String> lines, int fence, int end) {
         int last = fence - 1;
         while (last >= 0 && lines.get(last).isBlank()) {

@@ -19,8 +19,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Commands that add and remove nodes, cut short between the cluster's yes and what is to be done here, or at work at
- * the same time. Who names an address from another home does the first half alone.
+ * Tests {@code node add} and {@code node remove} when they run concurrently, or are interrupted after the cluster has
+ * accepted the change but before the local files and processes are updated. The interruption is simulated by running
+ * the command from another home directory, where it performs only the first step.
  */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class MembersCutShortIT {
@@ -48,7 +49,10 @@ final class MembersCutShortIT {
                 .toList();
     }
 
-    /** Does to the cluster what the command does, and nothing here. */
+    /**
+     * Runs a command from another home directory, so that it changes the cluster's membership but no local files or
+     * processes.
+     */
     private Kvctl.Ran clusterAlone(String... words) throws Exception {
         Map<String, String> environment = Map.of(
                 "KVCTL_HOME",
@@ -108,7 +112,10 @@ final class MembersCutShortIT {
         kvctl.run("node", "remove", "n4").succeeds();
     }
 
-    /** Where another node was asked, too, a refusal is no certainty yet. */
+    /**
+     * Repeats a command while its outcome is unknown. A rejection is not definitive if the request was also sent to
+     * another node.
+     */
     private Kvctl.Ran surely(String... words) throws Exception {
         Kvctl.Ran ran = clusterAlone(words);
         while (ran.code() == 6) {

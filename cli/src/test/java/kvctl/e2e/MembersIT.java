@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Nodes of this machine come, go and lose their disks while somebody writes. */
+/** Adds, removes and replaces local nodes while a client writes. */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class MembersIT {
     @TempDir
@@ -50,7 +50,7 @@ final class MembersIT {
         try (KvClient client = Kvctl.client(kvctl.basePort())) {
             CompletableFuture<Void> writer = CompletableFuture.runAsync(() -> {
                 for (int i = 0; !over.get(); i++) {
-                    LockSupport.parkNanos(30_000_000); // The nodes need the processors, too.
+                    LockSupport.parkNanos(30_000_000); // Leave CPU time for the nodes.
                     long startNs = System.nanoTime();
                     client.put("k" + i % 500, "v" + i);
                     longestMs.accumulateAndGet((System.nanoTime() - startNs) / 1_000_000, Math::max);
@@ -59,7 +59,7 @@ final class MembersIT {
             });
             kvctl.run("node", "add", "n4").succeeds();
             kvctl.run("node", "add", "n5").succeeds();
-            // Whose disk takes its time says nothing for a while, and is not lost for that.
+            // A node with a slow disk is unresponsive for a while, but must not be treated as failed.
             kvctl.run("-e", "disk all slow 2s --for 6s", "-e", "node replace n4")
                     .succeeds();
             kvctl.run("node", "remove", "n1").succeeds();
@@ -67,14 +67,15 @@ final class MembersIT {
             kvctl.run("node", "add", "n6").succeeds();
             kvctl.run("cluster", "up", "-f", edited().toString(), "--apply").succeeds();
             over.set(true);
-            writer.join(); // Throws what ended it, if it was anything else.
+            writer.join(); // Rethrows the exception if the writer failed.
         }
         System.out.println("members: longest put " + longestMs + " ms, " + written.size() + " keys");
         assertThat(written).hasSizeGreaterThan(100);
 
         kvctl.run("cluster", "down").succeeds();
         Path file = edited();
-        Files.writeString(file, "read: stale\n", StandardOpenOption.APPEND); // That takes a start.
+        // Changing this setting requires a restart.
+        Files.writeString(file, "read: stale\n", StandardOpenOption.APPEND);
         kvctl.run("cluster", "up", "-f", file.toString(), "-d").succeeds();
         assertThat(kvctl.run("cluster", "up", "-f", file.toString(), "--apply")
                         .succeeds()
@@ -88,7 +89,11 @@ final class MembersIT {
         whoNamesAnAddressChangesWhatIsThere("localhost:" + (kvctl.basePort() + 3));
     }
 
-    /** @param address of n4 */
+    /**
+     * Checks commands that select the cluster by address, from its own home directory and from another one.
+     *
+     * @param address the address of n4
+     */
     private void whoNamesAnAddressChangesWhatIsThere(String address) throws Exception {
         kvctl.run("-c", address, "kill", "n5").succeeds();
         String tokens = kvctl.cluster("demo").tokensDir().toString();
@@ -104,7 +109,7 @@ final class MembersIT {
         assertThat(kvctl.run("status", "--no-header").succeeds().out().lines()).hasSize(2);
     }
 
-    /** The topology as somebody edits it in the end. */
+    /** Writes the final, edited topology file and returns its path. */
     private Path edited() throws IOException {
         int port = kvctl.basePort();
         String nodes = "n4: {port: %d}, n5: {port: %d}, n6: {port: %d}".formatted(port + 3, port + 4, port + 5);
@@ -135,7 +140,8 @@ final class MembersIT {
         Kvctl shared = SharedCluster.take();
         shared.run("put", "city", "Delhi").succeeds();
         shared.run("isolate", "n1").succeeds();
-        // Its data is gone and the others don't reach it, as if the user had given up while it copied.
+        // The data of n1 is deleted and its peers cannot reach it, as if the user had aborted the replacement during
+        // the copy.
         assertThat(shared.run("node", "replace", "n1", "--wait", "5s").code()).isNotZero();
         assertThat(shared.run("--timeout", "10s", "node", "replace", "n2")
                         .fails(9)

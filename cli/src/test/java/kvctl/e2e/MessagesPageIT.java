@@ -22,14 +22,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The messages of a real program, on the page and in the timeline. */
+/** Checks how the messages of a real external program are shown in the web UI and in the timeline. */
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
 @Tag("alone")
 final class MessagesPageIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
     private static final String STATE = "document.getElementById('state').textContent";
 
-    /** It tells no role until a write comes. Then both nodes commit another first entry, which quotes the value. */
+    /**
+     * A program that reports no role until it receives a write. Then the two nodes commit different entries at index 1,
+     * each containing the written value.
+     */
     private static final String PROGRAM = """
             import json, sys
             def send(dest, **body):
@@ -69,8 +72,9 @@ final class MessagesPageIT {
     void aBrokenRuleLeadsToItsMessagesWhichStayTextAndAreKeptFromGuests() throws Exception {
         assumeTrue(Chromium.isInstalled(), Chromium.MISSING);
         Path profile = Files.createDirectories(temp.resolve("profile"));
+        // Start the browser in parallel, because it takes as long to start as the cluster.
         browser = new FutureTask<>(
-                () -> LivePage.open(profile, "about:blank")); // Its start takes as long as the cluster's.
+                () -> LivePage.open(profile, "about:blank"));
         new Thread(browser).start();
         kvctl = new Kvctl(temp.resolve("home"));
         Path program = Files.writeString(temp.resolve("gossip.py"), PROGRAM);
@@ -125,7 +129,10 @@ final class MessagesPageIT {
         return "[...document.querySelectorAll('" + selector + "')].map(each => each.textContent)";
     }
 
-    /** What a page is told, until it has the remark both as an event and in a moment. */
+    /**
+     * Reads the web UI's event stream until the rule violation has arrived both as an event and in a cluster snapshot,
+     * and returns everything that was read.
+     */
     private static String untilTheRemark(String address) throws Exception {
         StringBuilder told = new StringBuilder();
         try (BufferedReader in = new BufferedReader(

@@ -23,17 +23,20 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * {@code kill -9} of the source's, the target's and the controller's leader at each of the five steps of a move
- * (HAZARDS G12), on node processes: three of the controller, three of each of two groups, and shards that go to and
- * fro, one of 1 MiB. An ordinary build has all of them on the same three nodes, and steps that the throttle holds.
- * Writers append 1, 2, 3, ... to keys of that shard and of others all the time. Each case ends with a complete move
- * without the killed node, every append there once and in order, no client error; and with the node back, nothing of the
- * shard is left at any node of the source.
+ * Kills ({@code kill -9}) the leader of the source group, the target group or the controller at each of the five steps
+ * of a shard migration (HAZARDS G12). The full run uses real processes, three for the controller and three for each of
+ * two groups, and migrates shards back and forth, one of which holds 1 MiB. An ordinary build puts all groups on the
+ * same three nodes and covers only the steps that the throttle can hold.
  *
- * <p>How a step is hit: the throttle holds a move while rows are copied. It never holds a frozen shard, which nobody
- * serves: there the victim dies as soon as it is seen. What comes behind that would be over in milliseconds, too, so
- * those who alone can end a step are stopped: all nodes of the controller to keep a shard installed and unknown, then
- * all of the source to keep it from dropping. They go on when the victim is dead.
+ * <p>Writers continuously append 1, 2, 3, ... to keys in the migrating shard and in other shards. In every case the
+ * migration must complete without the killed node, every append must be stored once and in order, and no client may see
+ * an error. Once the killed node is back, no node of the source group may have any data of the shard.
+ *
+ * <p>The test reaches each step as follows. The throttle holds the migration while rows are copied. It never holds a
+ * frozen shard, because no group serves that shard, so the victim is killed as soon as that state is observed. The
+ * later steps would also finish within milliseconds, so the test pauses the only nodes that can complete them: first
+ * all controller nodes, so that they do not learn that the shard is installed, and then all source nodes, so that they
+ * do not drop it. These nodes are resumed after the victim has been killed.
  */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -50,7 +53,7 @@ final class MoveFaultsIT {
     private static final long SMALL_BYTES_PER_S = 256;
     private static final long PAUSE_MS = 20;
 
-    /** The move was over before the step was seen. */
+    /** Returned instead of a node id if the migration finished before the step was observed. */
     private static final int MISSED = 0;
 
     private final List<Appender> moving = new ArrayList<>();
@@ -58,28 +61,31 @@ final class MoveFaultsIT {
     private ShardCluster cluster;
     private int cases;
 
-    /** Whose leader dies. */
+    /** The group whose leader is killed. */
     enum Victim {
         SOURCE,
         TARGET,
         CONTROLLER
     }
 
-    /** Where the move is when it dies. */
+    /** The step of the migration at which the leader is killed. */
     enum Step {
-        /** The source has noted that it copies; at most the first pieces have arrived. */
+        /** The source group has recorded that it is copying, and at most the first chunks have arrived. */
         COPYING_BEGUN,
-        /** A third of the rows is there, and the throttle holds the rest. */
+        /** A third of the rows have arrived at the target group, and the throttle holds back the rest. */
         IN_THE_ROWS,
-        /** The source does not serve the shard any more, the target not yet. */
+        /** The source group no longer serves the shard, and the target group does not serve it yet. */
         FROZEN,
-        /** The target serves, and the controller, stopped, has not heard of it. */
+        /** The target group serves the shard, but the controller is paused and does not know that yet. */
         INSTALLED,
-        /** The map says so; the source, stopped, has not heard of it and keeps its rows. */
+        /** The shard map shows the migration as complete, but the source group is paused and still has its rows. */
         BEFORE_THE_DROP
     }
 
-    /** Else each victim once, while rows are copied; KilledLeaderTest has all of them, simulated. */
+    /**
+     * Returns every combination of step and victim in a full run. Other builds kill each victim once, while rows are
+     * being copied. {@code KilledLeaderTest} covers all combinations in the simulator.
+     */
     static List<Arguments> cases() {
         List<Arguments> all = new ArrayList<>();
         for (int round = 0; round < (FULL ? 5 : 1); round++) {
@@ -120,7 +126,7 @@ final class MoveFaultsIT {
         cluster.close();
     }
 
-    /** Everything about one move. */
+    /** Identifies one shard migration: the shard, its source and target groups, and the configuration number. */
     private record Move(int shardId, Configuration.Group source, Configuration.Group target, long number) {}
 
     @ParameterizedTest(name = "{0}: kill -9 of the leader of the {1}")
@@ -182,7 +188,7 @@ final class MoveFaultsIT {
         awaitWrites();
     }
 
-    /** Every writer gets some more acknowledged. */
+    /** Waits until every writer has had three more appends acknowledged or has failed. */
     private void awaitWrites() {
         List<Appender> all = new ArrayList<>(moving);
         all.addAll(others);
@@ -214,10 +220,10 @@ final class MoveFaultsIT {
     }
 
     /**
-     * Brings the move to the step.
+     * Advances the migration to the given step.
      *
-     * @param stopped gets the nodes that are to go on when the victim is dead
-     * @return the victim, or {@link #MISSED}
+     * @param stopped receives the paused nodes, which must be resumed after the victim is killed
+     * @return the id of the node to kill, or {@link #MISSED}
      */
     private int reach(Step step, Victim victim, Move move, List<Integer> stopped) throws Exception {
         int before = leader(victim, move);
@@ -225,8 +231,8 @@ final class MoveFaultsIT {
             case COPYING_BEGUN, INSTALLED, BEFORE_THE_DROP -> sees(move.source(), move, "copying", shard -> true);
             case IN_THE_ROWS ->
                 sees(move.target(), move, "receiving", shard -> shard.copiedBytes() > shard.totalBytes() / 3);
-            // Nothing holds a frozen shard, so the leader dies when it is first seen so, or a blink later, if it is
-            // seen at all. The simulator hits this step exactly (KilledLeaderTest).
+            // Nothing can hold a shard in the frozen state, so the leader is killed when that state is first observed
+            // or just after, if it is observed at all. The simulator hits this step exactly (KilledLeaderTest).
             case FROZEN ->
                 sees(move.source(), move, "frozen", shard -> true)
                         && !is(move.target(), move, "serving", shard -> true);
@@ -249,7 +255,7 @@ final class MoveFaultsIT {
             cluster.awaitMigrated();
         }
         int now = cluster.leaderNow(group(victim, move));
-        return now == 0 ? before : now; // Stopped nodes say nothing, and elect nobody.
+        return now == 0 ? before : now; // Paused nodes do not respond, but they do not elect a new leader either.
     }
 
     private int leader(Victim victim, Move move) {
@@ -271,7 +277,10 @@ final class MoveFaultsIT {
         }
     }
 
-    /** Waits until a replica of the group says so of the shard; false if the move is through before that is seen. */
+    /**
+     * Waits until a replica of the group reports the shard in the given state. Returns false if the migration completes
+     * before that is observed.
+     */
     private boolean sees(Configuration.Group group, Move move, String state, Predicate<ShardStatus> condition) {
         boolean[] seen = {false};
         until(() -> {
@@ -291,7 +300,7 @@ final class MoveFaultsIT {
         });
     }
 
-    /** No node of the source has anything of the shard. */
+    /** Waits until no node of the source group has any data of the migrated shard. */
     private void awaitDropped(Move move) {
         until(() -> move.source().nodeIds().stream().allMatch(node -> {
             List<ShardStatus> shards = cluster.shards(node);

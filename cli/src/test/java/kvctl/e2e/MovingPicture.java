@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** An animated WebP file made of still ones of one size, as a browser takes them. */
+/** Builds an animated WebP file from browser screenshots, which must all have the same size. */
 final class MovingPicture {
     private static final int ANIMATED = 2;
     private static final int OVERWRITE = 2;
@@ -18,12 +18,16 @@ final class MovingPicture {
 
     private final List<Frame> frames = new ArrayList<>();
 
-    /** @param still a whole file */
+    /**
+     * Adds a frame.
+     *
+     * @param still a complete WebP file with one lossy image
+     */
     void add(byte[] still, int shownMs) {
         frames.add(new Frame(image(still), shownMs));
     }
 
-    /** The chunk with the pixels, its header included. */
+    /** Extracts the VP8 chunk, including its header, from a WebP file. */
     private static byte[] image(byte[] still) {
         ByteBuffer file = ByteBuffer.wrap(still).order(ByteOrder.LITTLE_ENDIAN);
         int at = 12;
@@ -37,7 +41,7 @@ final class MovingPicture {
         throw new IllegalArgumentException("no lossy picture");
     }
 
-    /** The whole file; it repeats for ever. */
+    /** Returns the complete WebP file. The animation loops forever. */
     byte[] toBytes() {
         ByteBuffer first = ByteBuffer.wrap(frames.get(0).image()).order(ByteOrder.LITTLE_ENDIAN);
         int size = (first.getShort(14) & 0x3fff) - 1 | (first.getShort(16) & 0x3fff) - 1 << 16;

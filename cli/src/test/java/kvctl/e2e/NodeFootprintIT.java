@@ -23,7 +23,10 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a cluster costs, idle and under load; prints the figures, and fails only where they are absurd. */
+/**
+ * Measures the CPU and memory usage of a cluster, idle and under load. The tests print their measurements and fail only
+ * on values far outside the expected range.
+ */
 @EnabledOnOs(OS.LINUX)
 @Tag("alone")
 final class NodeFootprintIT {
@@ -66,7 +69,8 @@ final class NodeFootprintIT {
                                 + "%.0f wake-ups/s%n",
                         node.getKey(), before.get(node.getKey()), residentMb, percent, woken);
                 assertThat(residentMb).isBetween(10.0, 250.0);
-                // What a wake-up costs depends on the machine and what else runs on it; how many there are does not.
+                // Assert on the number of wake-ups, because unlike their CPU cost it does not depend on the machine or
+                // its load.
                 assertThat(woken).as("a loop that turns for nothing").isLessThan(500);
             }
         } finally {
@@ -74,7 +78,10 @@ final class NodeFootprintIT {
         }
     }
 
-    /** Processor time, unlike puts per second, is about the same on a busy machine. The limit leaves room for a slow one. */
+    /**
+     * Measures CPU time, which unlike throughput stays about the same on a busy machine. The limit allows for a slow
+     * machine.
+     */
     @Tag("full")
     @Test
     void aPutCostsTheNodesLittleProcessorTime() throws Exception {
@@ -105,14 +112,14 @@ final class NodeFootprintIT {
         return (System.nanoTime() - startNs) / 1_000_000;
     }
 
-    /** User and system time of the process. */
+    /** Returns the user plus system CPU time of the process. */
     private static double cpuSeconds(long pid) throws IOException {
         String line = Files.readString(Path.of("/proc", Long.toString(pid), "stat"));
         String[] fields = line.substring(line.lastIndexOf(')') + 2).split(" ");
         return (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) / TICKS_PER_SECOND;
     }
 
-    /** How often threads of the process have gone to sleep. */
+    /** Returns the number of voluntary context switches of all threads of the process. */
     private static long wakeUps(long pid) throws IOException {
         long sum = 0;
         try (DirectoryStream<Path> threads = Files.newDirectoryStream(Path.of("/proc", Long.toString(pid), "task"))) {
@@ -122,7 +129,7 @@ final class NodeFootprintIT {
                             .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")))
                             .sum();
                 } catch (IOException | UncheckedIOException e) {
-                    // The thread has ended.
+                    // The thread has exited.
                 }
             }
         }

@@ -20,9 +20,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** {@code node run} as whoever runs services starts and stops it. */
+/** Starts and stops {@code node run} the way a service manager such as systemd does. */
 final class NodeRunIT {
-    /** Without a leader that steps down, nobody asks for votes for so long. */
+    /** The election timeout. Unless the leader hands over leadership, no node requests votes for this long. */
     private static final int ELECTION_MS = 3000;
 
     @TempDir
@@ -112,7 +112,7 @@ final class NodeRunIT {
         }
     }
 
-    /** What a replica says of the leader once all three nodes say the same. */
+    /** Waits until all three nodes agree on the leader and the term, and returns the state of one replica. */
     private static NodeSight.Replica led(KvClient client) {
         return await().atMost(60, TimeUnit.SECONDS)
                 .ignoreExceptions()
@@ -129,7 +129,7 @@ final class NodeRunIT {
                         replica -> replica != null && replica.leaderId() != 0);
     }
 
-    /** A socket as systemd has it, which Perl can listen to and Java can't. */
+    /** Emulates systemd's notification socket with Perl, because Java cannot listen on a Unix datagram socket. */
     @Test
     void systemdHearsThatANodeNeedsTimeAndWhenItIsReady() throws Exception {
         for (String program : List.of("perl", "systemd-notify")) {
