@@ -21,10 +21,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Clusters of older releases start with all they had. {@code killed-under-load.zip} is one of three nodes in format 2:
- * five keys {@code city1} to {@code city5} were put and the last one deleted, {@code city1} was appended to, 200 keys
- * begin with {@code old:}, and all nodes were killed when a load had put 35 of the keys {@code load:}.
- * The resource folder {@code release-da4996ad} describes its own files.
+ * Checks that clusters written by older releases start with all their data.
+ *
+ * <p>{@code killed-under-load.zip} is a three-node cluster in storage format 2. The five keys {@code city1} to
+ * {@code city5} were written, {@code city5} was deleted and {@code city1} was appended to. It also has 200 keys with
+ * the prefix {@code old:}. All nodes were killed after a workload had written 35 keys with the prefix {@code load:}.
+ * The resource directory {@code release-da4996ad} has a README that describes its files.
  */
 final class OlderDataIT {
     private static final String APPENDED = "19a2b3c4d5e-7c1e9a0b12345678-1";
@@ -118,7 +120,10 @@ final class OlderDataIT {
                 });
     }
 
-    /** Compares all keys with a listing by the release. TTLs count only while a node runs, so the date does not matter. */
+    /**
+     * Compares all keys with a listing that the older release produced. TTLs only count down while a node runs, so the
+     * current date does not matter.
+     */
     private void assertKeys(String listing, String... ignoredFields) throws Exception {
         List<String> expected = Files.readAllLines(RELEASE.resolve(listing));
         List<String> actual =

@@ -26,11 +26,14 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.platform.commons.annotation.Testable;
 import org.opentest4j.AssertionFailedError;
 
-/** The test of a program of one's own that the README shows runs as it stands, with the shipped jar and JUnit, and nothing else. */
+/**
+ * Checks that users can write their own tests with the embedded cluster API. The README's example test must run
+ * unmodified with only the packaged jar and JUnit on the class path.
+ */
 final class OwnTestIT {
     private static final Pattern TEST = Pattern.compile("(?s)```java\n([^`]*?class (\\w+) \\{[^`]*?@Test[^`]*)```");
 
-    /** What a project has that uses JUnit. */
+    /** The jars that any project using JUnit has on its class path. */
     private static final List<Path> JUNIT = Stream.of(Test.class, Testable.class, API.class, AssertionFailedError.class)
             .map(type -> Path.of(
                     type.getProtectionDomain().getCodeSource().getLocation().getPath()))
@@ -77,7 +80,10 @@ final class OwnTestIT {
                 """);
     }
 
-    /** Runs {@link LifecycleProgram} in a JVM with Arabic digits, and kills that JVM while its node is paused. */
+    /**
+     * Runs {@link LifecycleProgram} in a JVM whose locale uses Arabic digits, and kills that JVM while its node is
+     * paused.
+     */
     @Test
     void lifecycleMethodsWorkInEveryStateAndPausedNodeEndsWithTheJvm() throws Exception {
         Shipped.cache();
@@ -109,7 +115,7 @@ final class OwnTestIT {
         }
     }
 
-    /** Calls each method of the class. */
+    /** Compiles the class, invokes each of its methods, and asserts that no cluster directory is left behind. */
     private void passes(String name, String code) throws Exception {
         Path source = Files.writeString(temp.resolve(name + ".java"), code);
         List<Path> jars =
@@ -118,7 +124,7 @@ final class OwnTestIT {
         String[] words = {"-cp", path, "-d", temp.toString(), source.toString()};
         assertThat(ToolProvider.getSystemJavaCompiler().run(null, null, null, words))
                 .isZero();
-        Shipped.cache(); // The build names it in the environment of this process.
+        Shipped.cache(); // Creates the cache directory that the build has set in this process's environment.
         List<Path> before = leftovers();
         List<URL> places = new ArrayList<>();
         for (Path each : jars) {
@@ -144,7 +150,7 @@ final class OwnTestIT {
         return constructor.newInstance();
     }
 
-    /** Folders of clusters that tests have made. */
+    /** Lists the temporary directories of test clusters. */
     private static List<Path> leftovers() throws IOException {
         try (var all = Files.list(Path.of(System.getProperty("java.io.tmpdir")))) {
             return all.filter(each -> each.getFileName().toString().startsWith("kvctl-test-"))

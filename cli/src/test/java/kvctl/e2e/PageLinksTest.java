@@ -14,7 +14,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
-/** Links from a page to files of this repository lead somewhere, also those to a heading. */
+/**
+ * Checks that every relative link in the Markdown files points to an existing file, and to an existing heading if it
+ * has an anchor.
+ */
 final class PageLinksTest {
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
     private static final Pattern LINK = Pattern.compile("]\\(([^)\\s]+)\\)");
@@ -50,7 +53,10 @@ final class PageLinksTest {
                 && (parts.length == 1 || anchors(file).contains(parts[1]));
     }
 
-    /** As GitHub makes them: letters, digits and dashes of the heading, and a number if there are several. */
+    /**
+     * Returns the heading anchors of a file as GitHub generates them: the letters, digits and dashes of the heading,
+     * with a numeric suffix for duplicates.
+     */
     private static Set<String> anchors(Path file) throws IOException {
         Set<String> anchors = new HashSet<>();
         Matcher heading = HEADING.matcher(text(file));

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The live picture of a real cluster: the page in a browser, and the logs in the terminal. */
+/** Tests the live visualization of a real cluster: the web UI in a browser, and the Raft log views in the terminal. */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class PictureIT {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
@@ -102,7 +102,9 @@ final class PictureIT {
             page.until("document.querySelectorAll('.figure').length", "3");
         } finally {
             ui.process().destroy();
-            ui.end(); // Its processor time would count for whichever class runs when it ends.
+            // Wait for the process to exit, or its CPU time would be attributed to whichever test class runs at that
+            // moment.
+            ui.end();
             SharedCluster.giveBack();
         }
     }
@@ -155,7 +157,7 @@ final class PictureIT {
         assertThat(texts).contains("lesson+=x").doesNotContain("key1");
     }
 
-    /** Name of the one that the page shows as such; there may be none for a moment. */
+    /** Returns the name of the node that the web UI shows as the leader, waiting if there is briefly none. */
     private static String leader(LivePage page) {
         try {
             page.until("!!" + LEADER, "true");
@@ -178,18 +180,21 @@ final class PictureIT {
         page.click(button("#menu", label));
     }
 
-    /** The page has run a line that begins so, and it went well. */
+    /** Waits until the web UI reports that it has successfully run the given command. */
     private static void awaitDone(LivePage page, String verb) {
         String said = "document.getElementById('said').textContent";
         page.until(RAN + ".split(' ')[1] + ': ' + " + said, verb + ": done");
     }
 
-    /** A leader knows how far the others are; each other one has a page of its own, which a click opens. */
+    /**
+     * The leader's page shows the progress of all followers. Each follower serves its own page, which opens when that
+     * node is clicked.
+     */
     @Tag("alone")
     @Test
     void aNodesOwnPageShowsWhatItSees() throws Exception {
         assumeTrue(Chromium.isInstalled(), Chromium.MISSING);
-        // With such elections the leader is the same to the end.
+        // The long election timeout keeps the leader stable for the whole test.
         Path topology = Files.writeString(temp.resolve("steady.yaml"), """
                 cluster: demo
                 base_port: %d
@@ -229,7 +234,10 @@ final class PictureIT {
         }
     }
 
-    /** Whenever the page says the same before and after {@code status} is asked, that says it too. */
+    /**
+     * Whenever the web UI shows the same node states before and after a {@code status} call, the output of
+     * {@code status} must match them.
+     */
     @Tag("full")
     @Tag("alone")
     @Test
@@ -264,7 +272,10 @@ final class PictureIT {
         assertThat(seen).contains("leader", "follower").containsAnyOf("killed", "paused");
     }
 
-    /** What the page may show when status says this, as a pattern. */
+    /**
+     * Returns a regular expression for the node states that the web UI may show, given the JSON output of
+     * {@code status}.
+     */
     private static String asShown(String status) {
         Map<String, String> names = Map.of("down", "(killed|stopped|died|down)", "silent", "(paused|silent)");
         Pattern node = Pattern.compile("\"node\":\"(n\\d)\",\"node_id\":\\d,\"state\":\"(\\w+)\""
@@ -281,13 +292,14 @@ final class PictureIT {
         Kvctl shared = SharedCluster.take();
         assertThat(shared.run("explain", "put", "a", "1").succeeds().out())
                 .containsSubsequence("\ttaken\t", "\tsaved\t", "\tcommitted\t", "\tanswered\t");
-        shared.run("clock", "all", "rate", "0.01").succeeds(); // An old leader gives up after a second else.
+        // Slow down the clocks, or the isolated leader would step down after a second.
+        shared.run("clock", "all", "rate", "0.01").succeeds();
         shared.run("isolate", "leader:g1").succeeds();
         assertThat(shared.run("explain", "put", "a", "2", "--timeout", "8s")
                         .fails(6)
                         .err())
                 .containsPattern("Entry \\d+ is on n\\d, but not committed: ");
-        // A node that does not answer at once is missing in a log.
+        // Retry, because the log view omits a node that does not respond immediately.
         await().atMost(PATIENCE)
                 .untilAsserted(
                         () -> assertThat(log(shared)).contains("\topen\n").doesNotContain("overwritten"));

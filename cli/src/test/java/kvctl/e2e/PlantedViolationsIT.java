@@ -22,13 +22,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * The gate that the check has to pass: builds of kvctl with one bug each, those of mutants.txt that name a check. Node
- * processes of such a build, under that load and those faults, must be judged not linearizable within {@value #ROUNDS}
- * rounds.
+ * Mutation test for the linearizability checker. It builds kvctl with one injected bug at a time, for each mutant in
+ * {@code mutants.txt} that specifies a check command. Under that command's workload and faults, real processes of the
+ * mutated build must be found non-linearizable within {@value #ROUNDS} rounds.
  *
- * <p>That takes luck, and so minutes where machines are busy: long rounds have one of them, a stale read, and bring about
- * what it takes. With {@code -Dkvctl.rounds=full} all are tried, and the same commands find nothing in the product as it is.
- * {@link CheckIT} sees that in every build. {@code -Dkvctl.mutant=TEXT} takes those with that text in id or name.
+ * <p>Detection depends on timing and can take minutes on a busy machine. Long rounds therefore test only one mutant, a
+ * stale read, and deliberately create the conditions that expose it. With {@code -Dkvctl.rounds=full} all mutants are
+ * tested, and the same commands must find no violation in the unmodified product. {@link CheckIT} covers the unmodified
+ * product in every build. {@code -Dkvctl.mutant=TEXT} selects the mutants whose id or name contains that text.
  */
 @Tag("long")
 final class PlantedViolationsIT {
@@ -59,7 +60,10 @@ final class PlantedViolationsIT {
         }
     }
 
-    /** The clock of the old leader is so slow that it takes itself for the leader long after others have elected one. */
+    /**
+     * Runs a check that reads from an isolated leader. That node's clock is slowed down, so that it still considers
+     * itself the leader long after the others have elected a new one.
+     */
     private Kvctl.Ran readAtTheOldLeader(Path page) throws Exception {
         Path script = Files.writeString(temp.resolve("old-leader.kv"), """
                 transfer g1 n3
@@ -84,10 +88,11 @@ final class PlantedViolationsIT {
         do {
             round++;
             leaveNothing();
-            up(jar, "round" + round); // A bug may leave data with which a cluster does nothing more, and so nothing
-            // wrong.
+            // Use a new cluster in each round, because a bug may leave data that stalls the cluster,
+            up(jar, "round" + round);
+            // and a stalled cluster shows no violations.
             ran = FULL || !ONLY.isEmpty()
-                    ? check(mutant, 1 + round, page) // The first seed finds less than others.
+                    ? check(mutant, 1 + round, page) // Skip seed 1, which finds fewer bugs.
                     : readAtTheOldLeader(page);
         } while (ran.code() != VIOLATED && round < ROUNDS);
         long ms = (System.nanoTime() - startNs) / 1_000_000;
@@ -104,15 +109,18 @@ final class PlantedViolationsIT {
         }
     }
 
-    /** Any load will do: it is the bug that makes the verdict, and machines are slow now and then. */
+    /**
+     * Runs the mutant's check command with a low minimum number of operations. The verdict depends on the bug and not
+     * on the throughput, and machines are sometimes slow.
+     */
     private Kvctl.Ran check(Mutant mutant, int seed, Path page) throws Exception {
         List<String> words = new ArrayList<>(mutant.check());
         words.addAll(List.of("--min-ops", "100", "--seed", "" + seed, "--report", page.toString()));
-        words.addAll(List.of("--timeout", "2s")); // A client that waits long does little meanwhile.
+        words.addAll(List.of("--timeout", "2s")); // A long timeout would leave clients idle.
         return kvctl.run(words.toArray(String[]::new));
     }
 
-    /** The shipped jar with the mutant's classes in it. */
+    /** Returns a copy of the packaged jar with the mutated classes patched in. */
     private Path plant(Mutant mutant) throws IOException {
         Path jar = temp.resolve("kvctl.jar");
         Files.copy(Shipped.JAR, jar);
@@ -131,6 +139,7 @@ final class PlantedViolationsIT {
     private void up(Path jar, String home) throws Exception {
         kvctl = new Kvctl(temp.resolve(home), jar, temp.resolve("cache"));
         kvctl.up("--nodes", "3", "--groups", "2");
-        kvctl.run("migrate", "throttle", "512").succeeds(); // Or a move is over before anybody can write to its shard.
+        // Throttle migrations, or they would finish before any client writes to the shard.
+        kvctl.run("migrate", "throttle", "512").succeeds();
     }
 }

@@ -21,7 +21,10 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Programs with a port of their own: the example with Redis, a store that speaks HTTP, and some that are of no use. */
+/**
+ * Tests external programs that listen on their own TCP port: the Redis example, an HTTP store, and programs that do not
+ * listen correctly.
+ */
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 final class PortedProgramsIT {
     private static final Path EXAMPLES =
@@ -77,7 +80,10 @@ final class PortedProgramsIT {
         assertThat(ok("status", "-o", "json")).as("a master needs no majority").contains("\"can_lose\":0");
     }
 
-    /** On a busy machine the replica takes a slow master for a dead one, and that fail-over loses writes, too. */
+    /**
+     * Retries the steps until they pass. On a busy machine the Redis replica may mistake a slow master for a dead one,
+     * and that failover also loses writes.
+     */
     private static void untilCalm(ThrowingRunnable steps) {
         await().atMost(Duration.ofMinutes(2)).pollInSameThread().untilAsserted(steps);
     }
@@ -124,7 +130,7 @@ final class PortedProgramsIT {
                 .isEqualTo("{port} needs a program with a port of its own: add '--speaks resp' or '--speaks http'.\n");
     }
 
-    /** The program never accepts a connection, so it serves nobody while it lives. */
+    /** The test program never accepts a connection, so its open port exposes nothing while it runs. */
     @Test
     @EnabledOnOs(OS.LINUX)
     void aProgramThatListensOnAllAddressesIsEnded() throws Exception {
@@ -142,7 +148,10 @@ final class PortedProgramsIT {
                 .err();
     }
 
-    /** The client of a busy machine may run out of time before the write has left it. */
+    /**
+     * Asserts that a write to the key has an unknown outcome. Retries, because on a busy machine the client may time
+     * out before it has sent the write.
+     */
     private void assertUnknown(String key) {
         await().atMost(Duration.ofMinutes(1))
                 .until(() ->

@@ -25,11 +25,12 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The power fails for all nodes at once, under load. Their data is on an ext4 file system in a file, which is told to
- * stop where it stands: what was not on the disk is gone. Then every node starts, none has forgotten anything, and
- * every acknowledged write is there.
+ * Simulates a power failure of all nodes at once, under load. The nodes store their data on a loop-mounted ext4 file
+ * system, which is shut down abruptly so that all unsynced data is lost. Afterwards every node must start with its
+ * persistent state intact, and every acknowledged write must be present.
  *
- * <p>Needs root, for the file system. One cut in long rounds, ten with longer loads by {@code -Dkvctl.rounds=full}.
+ * <p>Mounting the file system requires root. Long rounds simulate one power failure, and {@code -Dkvctl.rounds=full}
+ * simulates ten with longer workloads.
  */
 @Tag("long")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
@@ -39,10 +40,10 @@ final class PowerCutIT {
     private static final int WRITERS = 32;
     private static final int KEYS = 300;
 
-    /** A write may wait for many others, and for a leader. */
+    /** The timeout is long because a write may wait behind many others and for a leader election. */
     private static final int PATIENCE_MS = 60_000;
 
-    /** {@code EXT4_IOC_SHUTDOWN} without writing anything more, not even the journal. */
+    /** A Perl script that issues {@code EXT4_IOC_SHUTDOWN} without flushing anything, not even the ext4 journal. */
     private static final String STOP = "open(my $dir, '<', $ARGV[0]) or die $!; my $flags = pack('I', 2);"
             + " ioctl($dir, 0x8004587d, $flags) or die $!;";
 
@@ -108,7 +109,7 @@ final class PowerCutIT {
         return writers;
     }
 
-    /** Keys that hold less than was acknowledged. */
+    /** Returns the keys that are missing or hold a lower number than the last acknowledged write. */
     private List<String> missing(Map<String, Long> acknowledged) {
         List<String> missing = new ArrayList<>();
         try (KvClient client = client()) {
@@ -150,7 +151,7 @@ final class PowerCutIT {
         }
     }
 
-    /** Writes growing numbers to its keys in turn, until an answer fails to come. */
+    /** Writes increasing numbers to its keys in round-robin order until a request fails. */
     private final class Writer extends Thread {
         private final Map<String, Long> acknowledged = Collections.synchronizedMap(new HashMap<>());
         private final KvClient client = client();
@@ -174,11 +175,11 @@ final class PowerCutIT {
                     acknowledged.put(key, number);
                 }
             } catch (KvException e) {
-                stop = true; // The power is gone.
+                stop = true; // The simulated power failure has happened.
             }
         }
 
-        /** What it waits for now, nobody will answer. */
+        /** Stops the writer. Closes its client, because the request in flight will never get a response. */
         void end() throws InterruptedException {
             stop = true;
             client.close();

@@ -13,7 +13,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The Raft of {@code examples/programs} passes the check, and each of its mistakes is found. */
+/**
+ * Checks that the example Raft implementation in {@code examples/programs} is linearizable, and that each of its
+ * deliberate bugs is detected.
+ */
 final class ProgramExamplesIT {
     private static final Path EXAMPLES =
             Path.of("../examples/programs").toAbsolutePath().normalize();
@@ -25,7 +28,7 @@ final class ProgramExamplesIT {
 
     @BeforeEach
     void takeAHome() throws Exception {
-        kvctl = new Kvctl(temp.resolve("a home")); // The blank is in {data}.
+        kvctl = new Kvctl(temp.resolve("a home")); // The space tests the quoting of the {data} placeholder.
     }
 
     @AfterEach
@@ -38,7 +41,10 @@ final class ProgramExamplesIT {
         kvctl.run("wait", "healthy").succeeds();
     }
 
-    /** A write that a program never answers is unknown only when its time is over. */
+    /**
+     * Runs a linearizability check with a short request timeout, because a write that the program never responds to
+     * only counts as unknown once it has timed out.
+     */
     private Kvctl.Ran check(String nemesis, String every, int seed) throws Exception {
         String report = temp.resolve("check.html").toString();
         return kvctl.run(
@@ -110,8 +116,9 @@ final class ProgramExamplesIT {
     }
 
     /**
-     * A forgotten vote shows only where a voter comes back in the term of its vote, so the death of a leader shows nothing, and
-     * a whole minute of kills may miss it. Seed 1 begins with n1, seed 10 with n2.
+     * Returns a seed whose first kill hits a follower. A lost vote only becomes visible if a voter restarts in the term
+     * in which it voted, so killing the leader reveals nothing, and a full minute of kills may miss the bug. Seed 1
+     * kills n1 first, and seed 10 kills n2 first.
      */
     private int seedThatKillsAFollowerFirst() {
         ClusterDir dir = kvctl.cluster("program");

@@ -23,13 +23,16 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Somebody's own program as a cluster: what it does wrong, what is done to it, and that nothing is left of it. */
+/**
+ * Runs external programs as a cluster, and tests the diagnostics for their mistakes, fault injection, and the cleanup
+ * of their processes.
+ */
 final class ProgramsIT {
     private static final Path PROGRAMS = Path.of("src/test/resources/kvctl/e2e").toAbsolutePath();
     private static final String CLUMSY = "python3 '" + PROGRAMS.resolve("clumsy.py") + "'";
     private static final String RING = "python3 '" + PROGRAMS.resolve("ring.py") + "'";
 
-    /** A script with a child that takes no notice of the end of its input. */
+    /** A shell script with a child process that ignores the end of its standard input. */
     private static final String STUBBORN = "sleep 600 & " + CLUMSY + "; wait";
 
     private static final Duration PATIENCE = Duration.ofSeconds(60);
@@ -154,7 +157,10 @@ final class ProgramsIT {
         assertThat(kvctl.run("checkpoint", "save", "a").fails(7).err()).contains("has no {data}");
     }
 
-    /** Of one message from n1 to n2 under a fault, once so many lines of it are logged. */
+    /**
+     * Injects a fault, sends one message from n1 to n2, and returns its delivery outcomes once {@code lines} of them
+     * have been logged.
+     */
     private List<Fate> fates(String fault, int lines) throws Exception {
         long before = passed().stream().mapToLong(LoggedMessage::number).max().orElse(0);
         kvctl.run("-e", "heal", "-e", fault).succeeds();
@@ -208,7 +214,7 @@ final class ProgramsIT {
         awaitAll(all, ProcessRef.Life.GONE);
     }
 
-    /** The script, and the two that it has started. */
+    /** Returns the node's shell process and its two child processes. */
     private List<ProcessRef> processes(String node) {
         ProcessRef script = kvctl.cluster("program").run(node).orElseThrow().process();
         List<ProcessRef> all = new ArrayList<>(List.of(script));
@@ -232,10 +238,10 @@ final class ProgramsIT {
         kvctl.run("cluster", "up", "-d", "--program", RING, "--nodes", "5", "--base-port", port)
                 .succeeds();
         long[] figures = {};
-        for (int seconds : new int[] {2, 5}) { // The first round warms up.
+        for (int seconds : new int[] {2, 5}) { // The first round is a warm-up.
             kvctl.run("send", "n1", "{\"type\": \"begin\", \"messages\": 8, \"seconds\": " + seconds + "}")
                     .succeeds();
-            kvctl.run("sleep", seconds + "s").succeeds(); // The time that is measured.
+            kvctl.run("sleep", seconds + "s").succeeds(); // This is the measurement interval.
             String told =
                     kvctl.run("send", "n1", "{\"type\": \"tell\"}").succeeds().out();
             Matcher found =
