@@ -26,16 +26,19 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Pastes what the pages show, as somebody does whose home is empty, into bash and zsh on a terminal, and into the prompt. With
- * {@code -Dkvctl.rounds=full} each of the three runs all pages. That takes long, so in long rounds each block runs in one of the
- * shells, by turns, and in other builds those of the first page do. Both shells and the prompt always read all of them.
+ * Tests the documentation by pasting its commands into bash and zsh on a terminal, and into the REPL, as a new user
+ * with an empty home directory would.
+ *
+ * <p>With {@code -Dkvctl.rounds=full}, all three run every page. Because that is slow, long rounds run each block in
+ * only one shell, alternating between the two, and other builds do so only for the first page. Both shells and the REPL
+ * always parse every block.
  */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class ReadmeIT {
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
     private static final List<String> SHELLS = List.of("bash", "zsh");
 
-    /** Lines that are not run here by how they begin, and why. */
+    /** Prefixes of the command lines that this test never runs, each with the reason. */
     private static final Map<String, String> NOT_HERE = Map.ofEntries(
             entry("./install.sh", "builds all of this again"),
             entry("mvn", "is part of the build, or takes long"),
@@ -51,7 +54,10 @@ final class ReadmeIT {
             entry("kvctl ui", "serves until Ctrl-C; PictureIT opens it"),
             entry("kvctl top", "draws until somebody ends it; TopIT has one"));
 
-    /** Lines that take long, by how they begin, and who runs them: unless all is to run, they are only read here. */
+    /**
+     * Prefixes of slow command lines, each with the tests that cover it. Except in a full run, this test only parses
+     * them.
+     */
     private static final Map<String, String> ELSEWHERE = Map.of(
             "kvctl -f examples/faults/isolate-leader.kv", "SimulatedScriptsTest, and FaultScriptsIT in long rounds",
             "kvctl check run", "CheckIT",
@@ -62,28 +68,31 @@ final class ReadmeIT {
             "kvctl cluster restart", "RollingRestartIT",
             "kvctl checkpoint restore", "CheckpointIT");
 
-    /** Programs of others, which not every machine has. */
+    /** Third-party programs that may not be installed. */
     private static final List<String> OTHERS = List.of("curl", "redis-cli", "jq");
 
-    /** What is typed differently here. {@code PORT} is the first of this test's ports. */
+    /**
+     * A regular expression replacement that adapts a documented command to this test. {@code PORT} stands for the
+     * test's base port.
+     */
     private record Instead(String pattern, String typed) {}
 
     private static final List<Instead> INSTEAD = List.of(
-            // A prompt would take the lines behind it.
+            // Detach, or the REPL would consume the following lines.
             new Instead("cluster up(?! -f| --program)", "cluster up --base-port PORT"),
             new Instead("cluster up(.*?)( --detach)?$", "cluster up$1 --detach --wait 120s " + Kvctl.QUICK_NODES),
-            // Less of the same.
+            // Use smaller workloads.
             new Instead("check run --for \\S+", "check run --for 2s --min-ops 4"),
             new Instead("--duration \\S+", "--duration 300ms"),
             new Instead("--keys \\d+", "--keys 500"),
-            // A machine that has much to do elects late.
+            // Allow for slow elections on a busy machine.
             new Instead("(kvctl verify \\w+.*)", "$1 --patience 4"),
             new Instead("--seeds 1\\.\\.\\d+", "--seeds 1"),
-            // Where things are.
+            // Adjust ports and paths.
             new Instead("(kvctl cluster up --program .*)", "$1 --base-port 7105"),
             new Instead("~/\\.local/bin", COMMAND.getParent().toString()));
 
-    /** After such a command the next page gets a cluster of its own. */
+    /** Matches commands that modify the cluster, so that the next page needs a new one. */
     private static final Pattern CHANGES_THE_CLUSTER =
             Pattern.compile("kvctl (cluster (up -f|down)|node|join|leave|move|replica|rebalance|checkpoint)\\b");
 
@@ -156,7 +165,7 @@ final class ReadmeIT {
         readAlike(pages.stream().flatMap(page -> page.blocks().stream()).toList());
     }
 
-    /** ExamplesInHelpTest looks at what each of them says. */
+    /** Covers only shell parsing. {@code ExamplesInHelpTest} checks the content of each help example. */
     @Test
     void bothShellsReadTheSameWordsInHelp() throws Exception {
         String names = Files.readAllLines(ROOT.resolve("cli/commands.md")).stream()
@@ -173,7 +182,7 @@ final class ReadmeIT {
                 .flatMap(found -> found.group(1).lines())
                 .filter(line -> line.contains("kvctl ") && !line.endsWith(":"))
                 .map(String::strip)
-                .filter(line -> !line.startsWith("source ")) // It would run what is only words here.
+                .filter(line -> !line.startsWith("source ")) // "source" would execute the echoed arguments.
                 .toList();
         assertThat(examples).hasSizeGreaterThan(100);
         readAlike(List.of(new Manual.Block("help", examples, List.of())));
@@ -248,14 +257,14 @@ final class ReadmeIT {
     }
 
     /**
-     * The pages with something to run here, behind the first one those first that leave the cluster as it is;
-     * {@code -Dkvctl.page=cli/data.md} picks one.
+     * Returns the pages that have commands to run: the first page, then the pages that leave the cluster unchanged,
+     * then the rest. {@code -Dkvctl.page=cli/data.md} selects a single page.
      */
     private List<Manual> typed() {
         String only = System.getProperty("kvctl.page", ".*");
         return pages.stream()
                 .filter(page -> page.file().matches(only))
-                .filter(page -> !page.file().equals(RunningItIT.PAGE)) // It needs an older release, and clients.
+                .filter(page -> !page.file().equals(RunningItIT.PAGE)) // That page needs an older release and clients.
                 .filter(page -> page.blocks().stream()
                         .anyMatch(block -> !here(block.lines()).isEmpty()))
                 .sorted(Comparator.comparing(page -> !page.equals(pages.get(0)) && changesTheCluster(page)))
@@ -268,7 +277,10 @@ final class ReadmeIT {
                 .anyMatch(line -> CHANGES_THE_CLUSTER.matcher(line).find());
     }
 
-    /** The first page begins with nothing, each other one with a cluster as {@code cluster up} makes it. */
+    /**
+     * Prepares the cluster for a page. The first page starts without a cluster, and every other page starts with the
+     * default cluster of {@code cluster up}.
+     */
     private void begin(Manual page) throws Exception {
         if (!hasDemo) {
             kvctl.run("cluster", "down", "--all", "--purge", "--yes");
@@ -282,7 +294,10 @@ final class ReadmeIT {
         }
     }
 
-    /** With the examples in it, as a checkout has them, and with the files that the pages have their reader save. */
+    /**
+     * Creates a working directory with a copy of {@code examples/}, as in a checkout, and with the files that the pages
+     * tell the reader to save.
+     */
     private Path folder(String name) throws IOException, InterruptedException {
         Path folder = Files.createDirectories(temp.resolve(name));
         int copied = new ProcessBuilder("cp", "-r", ROOT.resolve("examples").toString(), folder.toString())
@@ -301,7 +316,10 @@ final class ReadmeIT {
         return folder;
     }
 
-    /** With the command on the path, and with patience for a machine that has much to do. */
+    /**
+     * Returns the environment for the shells, with kvctl on the path and a timeout that is long enough for a busy
+     * machine.
+     */
     private Map<String, String> setting() {
         return Map.of(
                 "PATH",
@@ -318,7 +336,10 @@ final class ReadmeIT {
                 Shipped.cache().toString());
     }
 
-    /** What a shell makes of all blocks, with each command's words in brackets. No command runs, but for the shell's own. */
+    /**
+     * Returns how the shell tokenizes the blocks, with each argument in brackets. Only shell built-ins are actually
+     * executed.
+     */
     private String words(String shell, List<Manual.Block> blocks) throws Exception {
         Path folder = Files.createDirectories(temp.resolve("words-" + shell));
         StringBuilder text = new StringBuilder("""
@@ -328,7 +349,7 @@ final class ReadmeIT {
                 PATH=/nowhere
                 """);
         for (Manual.Block block : blocks) {
-            // A command with a folder in its name is looked for nowhere else.
+            // A command name that contains a slash bypasses the PATH lookup and the not-found handler.
             block.lines()
                     .forEach(line -> text.append(line.replaceFirst("^\\.?[\\w-]*/", "said "))
                             .append('\n'));
@@ -344,12 +365,12 @@ final class ReadmeIT {
                 .redirectInput(input.toFile())
                 .redirectOutput(out.toFile())
                 .redirectError(ProcessBuilder.Redirect.DISCARD);
-        builder.environment().put("HOME", temp.toString()); // Some lines write into files there.
+        builder.environment().put("HOME", temp.toString()); // Some lines write to files in the home directory.
         builder.start().waitFor();
         return Files.readString(out);
     }
 
-    /** The lines as they are typed here. */
+    /** Returns the lines as this test runs them, without the skipped commands and with the substitutions applied. */
     private List<String> here(List<String> lines) {
         return lines.stream()
                 .filter(line -> NOT_HERE.keySet().stream().noneMatch(start -> begins(line, start)))
@@ -383,12 +404,16 @@ final class ReadmeIT {
                         .anyMatch(folder -> Files.isExecutable(Path.of(folder, program)));
     }
 
-    /** A shell's pipes, files and variables are text there. */
+    /**
+     * Returns whether the line is free of pipes, redirections and variables, which the REPL would treat as plain text.
+     */
     private static boolean isForThePrompt(String line) {
         return !FOR_A_SHELL.matcher(line.replaceAll("'[^']*'", "")).find();
     }
 
-    /** Times, counts, widths of columns, and which node leads are others each time. */
+    /**
+     * Masks the parts of the output that vary between runs: times, counts, column widths and which node is the leader.
+     */
     private static List<String> masked(Stream<String> lines) {
         return lines.map(line -> line.replaceAll("\\d+(\\.\\d+)?( (ms|s|B|KiB|MiB)\\b)?", "0")
                         .replaceAll("[ *]+", " ")

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Draws the pictures of the manual, from clusters that something has just happened to. */
+/** Generates the screenshots for the manual from real clusters just after a failure. */
 @Tag("full")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class ReadmePictureIT {
@@ -40,7 +40,7 @@ final class ReadmePictureIT {
         kvctl.cleanUp();
     }
 
-    /** The page keeps what it has shown: it is stepped through, a tenth of a second at a time. */
+    /** Records the failover animation by stepping through the web UI's history, a tenth of a second per frame. */
     @Test
     void theLeaderIsKilled() throws Exception {
         Kvctl.Running ui = servesCities("g1: [delhi, mumbai, chennai]");
@@ -79,7 +79,10 @@ final class ReadmePictureIT {
         assertThat(Files.size(FAILOVER)).isBetween(100_000L, 1_000_000L);
     }
 
-    /** A cluster of three cities, with a page; delhi leads g1. */
+    /**
+     * Starts a cluster of three nodes named after cities, makes delhi the leader of g1, and returns the running web UI
+     * server.
+     */
     private Kvctl.Running servesCities(String groups) throws Exception {
         int port = kvctl.basePort();
         String nodes = "delhi: {port: %d}, mumbai: {port: %d}, chennai: {port: %d}".formatted(port, port + 1, port + 2);
@@ -107,7 +110,8 @@ final class ReadmePictureIT {
             page.until("document.querySelectorAll('.figure.leads').length", "1");
             kvctl.run("bench", "--rate", "40", "--clients", "4", "--mix", "0/100", "--duration", "12s")
                     .succeeds();
-            kvctl.run("clock", "delhi", "rate", "0.1").succeeds(); // It would soon notice that nobody follows it.
+            // Slow down its clock, or it would soon notice that it has lost its followers.
+            kvctl.run("clock", "delhi", "rate", "0.1").succeeds();
             Kvctl.Running load =
                     kvctl.start("bench", "--rate", "40", "--clients", "4", "--mix", "0/100", "--duration", "8s");
             page.until("/now [1-9]/.test(document.querySelector('main').textContent)", "true");

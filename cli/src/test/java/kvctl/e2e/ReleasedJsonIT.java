@@ -19,7 +19,10 @@ import org.junit.jupiter.api.io.TempDir;
 /** Checks that the commands that need real processes keep the fields of their {@code -o json} output. */
 @Tag("long")
 final class ReleasedJsonIT {
-    /** Nodes with TLS would use both compilers, which doubles the cost of their start. */
+    /**
+     * The command that starts the cluster. It restricts the JIT to C1, because nodes with TLS would use both compilers,
+     * which doubles their startup cost.
+     */
     private static final String UP =
             "cluster up -f DIR/topology.yaml --detach --wait 120s --jvm-arg=-XX:TieredStopAtLevel=1";
 
@@ -55,7 +58,7 @@ final class ReleasedJsonIT {
         JsonOutputRecorder output = recorder("released-json-processes.txt");
         recordSingleNodeCluster(output);
         recordThreeNodeCluster(output);
-        // Shipped has run 'setup', which takes too long to repeat.
+        // Reuse the output of 'setup', which the test fixture has already run and which takes too long to repeat.
         output.addJson(
                 "setup",
                 Files.readAllLines(Shipped.cache().resolve("setup.out")).stream()

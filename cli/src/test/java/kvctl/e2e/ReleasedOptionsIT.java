@@ -6,7 +6,10 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** As {@code ReleasedOptionsTest}, for the options that need processes or real time. */
+/**
+ * Checks that released command-line options keep working. Complements {@code ReleasedOptionsTest} with the options that
+ * need real processes or real time.
+ */
 final class ReleasedOptionsIT {
     private static Kvctl kvctl;
 

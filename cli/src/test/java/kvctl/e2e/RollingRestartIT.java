@@ -16,13 +16,16 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** All nodes are restarted while clients write all the time. */
+/** Performs a rolling restart of all nodes while clients write continuously. */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class RollingRestartIT {
     private static final int KEYS = 8;
     private static final long PAUSE_MS = 20;
 
-    /** Far more than a busy machine needs to hand a group over; and less than it takes to miss a leader. */
+    /**
+     * The client timeout is far longer than a leadership transfer takes on a busy machine, but shorter than the
+     * election timeout.
+     */
     private static final int PATIENCE_MS = 15_000;
 
     @TempDir
@@ -30,7 +33,10 @@ final class RollingRestartIT {
 
     private Kvctl kvctl;
 
-    /** Elections that nobody asked for take longer than a client waits: it would see an error. */
+    /**
+     * Starts a cluster whose election timeout exceeds the client timeout, so that any unplanned election causes a
+     * client error.
+     */
     @BeforeEach
     void up() throws Exception {
         kvctl = new Kvctl(temp.resolve("home"));

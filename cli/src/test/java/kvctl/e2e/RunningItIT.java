@@ -35,8 +35,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Types each line of the page "Running it" into a shell, beginning with the release of commit {@value #OLD_COMMIT}, while clients
- * write. That release is built from the repository's history, unless {@code -Dkvctl.old=FILE} names its command.
+ * Runs every command of the operations guide ({@code cli/running.md}) in a shell while clients write, starting from the
+ * release at commit {@value #OLD_COMMIT}. That release is built from the Git history unless {@code -Dkvctl.old=FILE}
+ * gives the path of its executable.
  */
 @Tag("full")
 @Timeout(value = 60, unit = TimeUnit.MINUTES)
@@ -57,7 +58,7 @@ final class RunningItIT {
     private Deque<Manual.Block> blocks;
     private int loads;
 
-    /** What the clients were told is written. */
+    /** The values whose writes were acknowledged to the clients, by key. */
     private final Map<String, String> written = new TreeMap<>();
 
     @BeforeEach
@@ -172,7 +173,10 @@ final class RunningItIT {
         }
     }
 
-    /** The line of the crontab runs as cron runs it: with hardly an environment, and without the backslash before a percent sign. */
+    /**
+     * Runs the guide's backup commands. The crontab line runs as cron would run it: with an almost empty environment,
+     * and with the backslash before each percent sign removed.
+     */
     private void backUp() throws Exception {
         underLoad("mkdir");
         List<String> page = Files.readAllLines(ROOT.resolve(PAGE));
@@ -188,11 +192,14 @@ final class RunningItIT {
         }
     }
 
-    /** @return the block that renews them, which has to wait for a new authority */
+    /**
+     * Checks the certificate expiry that {@code status} reports, and returns the block that renews the certificates.
+     * That block can only run after the certificate authority has been replaced.
+     */
     private Manual.Block lookAtTheCertificates() throws Exception {
         Tls.Ends before = Tls.ends(certs, "n1");
         assertThat(type("kvctl status")).contains("valid until " + Tls.Ends.day(before.certificateMs()));
-        // The old release gave the authority one year, too.
+        // Renewal fails because the old release also made the certificate authority valid for only one year.
         assertThat(shell.paste(blocks.element().lines().get(0))).contains("=failed= 7", "--new-authority add");
         return blocks.remove();
     }
@@ -243,18 +250,25 @@ final class RunningItIT {
         return kvctl.cluster("team");
     }
 
-    /** Types the next block. @param words that it must have, so that the page and this test stay in step */
+    /**
+     * Runs the next command block of the guide and returns its output.
+     *
+     * @param expectedText text that the block must contain, which keeps the guide and this test in sync
+     */
     private String type(String words) {
         Manual.Block block = blocks.remove();
         String lines = String.join("\n", block.lines());
         assertThat(lines).as(block.place()).contains(words);
-        // A machine that has much to do starts nodes late.
+        // Allow for slow node startup on a busy machine.
         String said = shell.paste(lines.replaceAll("cluster (up|restart)", "$0 --wait 120s"));
         assertThat(said).as("%s:%n%s", block.place(), lines).doesNotContain("=failed=");
         return said;
     }
 
-    /** A client would get over a refusal by asking another node, so the nodes' logs must show none either. */
+    /**
+     * Runs the next block while clients write, and asserts that no node logged an authentication failure. The logs are
+     * checked because a client would hide a rejection by retrying on another node.
+     */
     private void underLoad(String words) throws Exception {
         List<String> before = refusals();
         whileClientsWrite(words);
@@ -271,7 +285,10 @@ final class RunningItIT {
         return lines;
     }
 
-    /** The clients have the files from before the block, and get no others while it runs. */
+    /**
+     * Runs the next block while clients write. The clients use the credentials from before the block and receive no new
+     * ones while it runs.
+     */
     private void whileClientsWrite(String words) throws Exception {
         try (KvClient client = client(handedOut())) {
             List<Appender> writers = IntStream.range(0, 2)
@@ -294,7 +311,7 @@ final class RunningItIT {
         }
     }
 
-    /** A copy of what a client needs, as it is now. */
+    /** Copies the current client certificates and token, as an operator would when distributing them. */
     private Credentials handedOut() throws IOException {
         Path copy = Files.createDirectory(home.resolve("client-" + ++loads));
         for (String name : List.of("ca.pem", "client.pem", "client-key.pem")) {

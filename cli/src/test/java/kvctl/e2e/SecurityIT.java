@@ -17,7 +17,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Who started a cluster needs no thought of its secrets; others get as far as they are let. */
+/**
+ * Tests authentication and TLS. The user who started a cluster needs no manual credential setup, and other users can
+ * only do what their credentials allow.
+ */
 final class SecurityIT {
     @TempDir
     Path temp;
@@ -90,7 +93,7 @@ final class SecurityIT {
         kvctl.up(
                 "-f",
                 topology.toString(),
-                "--jvm-arg=-XX:TieredStopAtLevel=1"); // Nodes with TLS would have both compilers.
+                "--jvm-arg=-XX:TieredStopAtLevel=1"); // Nodes with TLS would otherwise use both JIT compilers.
         kvctl.run("put", "k", "v").succeeds();
         String end = Tls.Ends.day(Tls.ends(temp.resolve("certs"), "n1").certificateMs());
         await().atMost(Duration.ofMinutes(1))

@@ -26,14 +26,18 @@ import kvctl.protocol.ShardStatus;
 import kvctl.protocol.Shards;
 
 /**
- * A cluster of real node processes n1, n2, ... with an administrator who changes its groups. A change is refused while
- * another one is being carried out, so the administrator waits and tries again. Thread-safe.
+ * A test cluster of real node processes n1, n2, ..., with helpers for controlling the processes and migrating shards.
+ * The controller rejects a configuration change while another one is in progress, so the helpers wait and retry. This
+ * class is thread-safe.
  */
 final class ShardCluster {
-    /** A condition that takes longer will not come; this is no promise to anybody. */
+    /**
+     * Time after which an awaited condition is assumed never to become true. This is a test limit, not a product
+     * guarantee.
+     */
     static final Duration PATIENCE = Duration.ofSeconds(120);
 
-    /** What a client gives a request: so long that none may fail while nodes are killed and started again. */
+    /** Client request timeout, long enough that no request fails while nodes are killed and restarted. */
     static final long CLIENT_MS = 90_000;
 
     private static final int STATUS_MS = 1000;
@@ -46,9 +50,11 @@ final class ShardCluster {
     private final KvClient client;
 
     /**
-     * @param home for the cluster and nobody else
-     * @param nodes how many
-     * @param settings the topology behind its nodes: shards, controller, groups, node
+     * Starts the cluster.
+     *
+     * @param home a home directory that only this cluster uses
+     * @param nodeCount the number of nodes
+     * @param settings the rest of the topology file after the node list: shards, controller, groups and node settings
      */
     ShardCluster(Path home, int nodes, String settings) throws IOException, InterruptedException {
         this.nodes = nodes;
@@ -76,12 +82,12 @@ final class ShardCluster {
         client = connect();
     }
 
-    /** One for all; its requests have {@link #CLIENT_MS}. */
+    /** Returns the shared client, whose request timeout is {@link #CLIENT_MS}. */
     KvClient client() {
         return client;
     }
 
-    /** One more client, the caller's to close. */
+    /** Creates an additional client, which the caller must close. */
     KvClient connect() {
         ClusterDir dir = kvctl.cluster(NAME);
         return KvClient.builder()
@@ -104,34 +110,34 @@ final class ShardCluster {
         return Arrays.stream(nodeIds).mapToObj(ShardCluster::name).toList();
     }
 
-    // --- processes ---
+    // --- Process control ---
 
     synchronized void kill(int... nodeIds) throws IOException {
         fleet.kill(names(nodeIds));
     }
 
-    /** Starts what does not run, and returns when the processes exist. */
+    /** Starts those of the given nodes that are not running, and returns as soon as their processes exist. */
     synchronized void start(int... nodeIds) throws IOException, InterruptedException {
         List<String> words = new ArrayList<>(List.of("start", "--wait", "0"));
         words.addAll(names(nodeIds));
         kvctl.run(words.toArray(String[]::new)).succeeds();
     }
 
-    /** SIGSTOP, unless the node does not run. */
+    /** Sends SIGSTOP to those of the given nodes that are running. */
     synchronized void pause(int... nodeIds) throws IOException {
         for (int nodeId : nodeIds) {
             fleet.pause(name(nodeId));
         }
     }
 
-    /** SIGCONT to those that were stopped and live. */
+    /** Sends SIGCONT to those of the given nodes that are paused and still alive. */
     synchronized void resume(int... nodeIds) throws IOException {
         for (int nodeId : nodeIds) {
             fleet.resume(name(nodeId));
         }
     }
 
-    /** Every node runs, is heard, and has a leader for each of its replicas. */
+    /** Waits until every node responds and each of its replicas knows a leader. */
     void awaitAllJoined() {
         until(() -> IntStream.rangeClosed(1, nodes).allMatch(id -> {
             NodeStatus status = status(id);
@@ -139,14 +145,14 @@ final class ShardCluster {
         }));
     }
 
-    // --- what nodes say ---
+    // --- Status queries ---
 
-    /** Null if it does not answer soon. */
+    /** Returns the node's status, or null if the node does not respond in time. */
     NodeStatus status(int nodeId) {
         return answer(client.statusAsync(nodeId, STATUS_MS));
     }
 
-    /** What all nodes say that answer soon. */
+    /** Returns the status of every node that responds in time. */
     List<NodeStatus> statuses() {
         List<CompletableFuture<NodeStatus>> asked = IntStream.rangeClosed(1, nodes)
                 .mapToObj(id -> client.statusAsync(id, STATUS_MS))
@@ -154,7 +160,10 @@ final class ShardCluster {
         return asked.stream().map(this::answer).filter(status -> status != null).toList();
     }
 
-    /** Node that leads the group by its own word, of two the one of the higher term; 0 if none does. */
+    /**
+     * Returns the id of the node that claims to lead the group, or 0 if there is none. If several nodes do, the one
+     * with the highest term wins.
+     */
     int leaderNow(String group) {
         int leader = 0;
         long term = -1;
@@ -175,7 +184,10 @@ final class ShardCluster {
         return leader[0];
     }
 
-    /** What the node says of the shard in the group; null if it does not answer or has nothing of it. */
+    /**
+     * Returns the node's status for the shard in the given group, or null if the node does not respond or does not have
+     * the shard.
+     */
     ShardStatus shard(int nodeId, int shardId, int groupId) {
         List<ShardStatus> shards = answer(client.shardsAsync(nodeId, STATUS_MS));
         return shards == null
@@ -186,7 +198,7 @@ final class ShardCluster {
                         .orElse(null);
     }
 
-    /** Null if the node does not answer. */
+    /** Returns the status of all shards on the node, or null if the node does not respond. */
     List<ShardStatus> shards(int nodeId) {
         return answer(client.shardsAsync(nodeId, STATUS_MS));
     }
@@ -203,13 +215,16 @@ final class ShardCluster {
         return client.await(client.mapAsync());
     }
 
-    // --- the administrator ---
+    // --- Administration ---
 
     Configuration newest() {
         return client.await(client.configurationAsync(0)).configuration();
     }
 
-    /** Moves it when its turn has come; it may be on its way on return. */
+    /**
+     * Requests a shard migration, retrying until the controller accepts it, and returns the new configuration. The
+     * migration may still be in progress on return.
+     */
     Configuration move(int shardId, String group) {
         Change change = new Change.Move(shardId, group);
         Configuration[] made = {null};
@@ -219,7 +234,7 @@ final class ShardCluster {
                 Response.Reconfigured done = client.await(client.reconfigureAsync(change, 0, false));
                 made[0] = done.after();
             } catch (KvException e) {
-                // What was sent to a node that died then may have been done, whatever the next one answers.
+                // A request to a node that then died may have been applied, whatever the next node responds.
                 unknown[0] |= e.outcome() == KvException.Outcome.UNKNOWN;
                 Configuration newest = newest();
                 if (unknown[0]
@@ -234,12 +249,14 @@ final class ShardCluster {
         return made[0];
     }
 
-    /** Shards that the newest configuration gives to other groups, and that are not there yet. */
+    /**
+     * Returns the number of shards that have not yet reached the group that the latest configuration assigns them to.
+     */
     int movesLeft() {
         return client.await(client.configurationAsync(0)).movesLeft();
     }
 
-    /** The newest configuration is carried out. */
+    /** Waits until all migrations of the latest configuration have completed. */
     void awaitMigrated() {
         until(() -> movesLeft() == 0);
     }
@@ -248,7 +265,7 @@ final class ShardCluster {
         client.await(client.steerMovesAsync(paused, bytesPerS));
     }
 
-    /** A key of that shard. */
+    /** Returns a key that starts with {@code name} and hashes to the given shard. */
     static String key(int shardId, int shards, String name) {
         for (int i = 0; ; i++) {
             String key = name + "-" + i;

@@ -12,12 +12,15 @@ import kvctl.client.Result;
 import kvctl.cluster.local.ClusterDir;
 
 /**
- * Three nodes with one group, for all tests of this process that need no other cluster. Whoever takes it may break it, and gives it
- * back: then all nodes run again, without a fault or a key, and the groups are those of the beginning. Between tests the nodes
- * are paused, since their heartbeats would take a tenth of a processor.
+ * A cluster of three nodes and one group that is shared by all tests in this JVM that need no special topology. A test
+ * acquires the cluster, may inject any faults, and releases it. On release, all nodes are started again, faults and
+ * keys are removed, and the groups must match their initial state. The nodes are paused between tests, because their
+ * heartbeats would use a tenth of a CPU.
  */
 final class SharedCluster {
-    /** Null: there is none yet, or the last one could not be put right. */
+    /**
+     * The runner of the shared cluster, or null if no cluster has been started yet or the last one could not be reset.
+     */
     private static Kvctl kvctl;
 
     private static String fresh;
@@ -27,7 +30,7 @@ final class SharedCluster {
 
     static Kvctl take() throws IOException, InterruptedException {
         if (isTaken) {
-            kvctl.cleanUp(); // By a test that failed.
+            kvctl.cleanUp(); // The previous test failed without releasing the cluster.
             kvctl = null;
         }
         isTaken = false;
@@ -39,17 +42,21 @@ final class SharedCluster {
             fresh = seen(next);
             kvctl = next;
         } else {
-            isTaken = true; // If it does not come back, the next test gets another one.
+            isTaken = true; // If resuming fails, the next test gets a new cluster.
             kvctl.run("-e", "resume all", "-e", "wait healthy --timeout 90s").succeeds();
         }
         isTaken = true;
         return kvctl;
     }
 
-    /** @throws AssertionError if it can't be made as it was; the next test gets another one */
+    /**
+     * Resets the cluster to its initial state and pauses it.
+     *
+     * @throws AssertionError if the cluster cannot be reset, in which case the next test gets a new one
+     */
     static void giveBack() throws IOException, InterruptedException {
         if (!isTaken) {
-            return; // There was none to take.
+            return; // The cluster was never acquired.
         }
         Kvctl used = kvctl;
         kvctl = null;

@@ -15,8 +15,9 @@ import java.util.Map;
 import java.util.random.RandomGenerator;
 
 /**
- * Runs command lines of a jar in this process, which takes a tenth of what a Java machine for each takes. The classes are the
- * jar's own: none is shared with the tests, and the nodes that a command starts run from the jar.
+ * Runs kvctl command lines from a jar inside the test JVM, which takes a tenth of the time of starting a JVM for each
+ * command. The jar has its own class loader and shares no classes with the tests. Nodes that a command starts also run
+ * from the jar.
  */
 final class ShippedJar {
     private final ClassLoader classes;
@@ -24,7 +25,8 @@ final class ShippedJar {
     private final Method run;
 
     ShippedJar(Path jar) {
-        RandomGenerator.getDefault(); // Java looks for its generators once, by what the first thread to ask can see.
+        // The JDK discovers its random generators only once, using the class loader of the first calling thread.
+        RandomGenerator.getDefault();
         try {
             classes = new URLClassLoader(
                     "shipped", new URL[] {jar.toUri().toURL()}, ClassLoader.getPlatformClassLoader());
@@ -38,7 +40,11 @@ final class ShippedJar {
         }
     }
 
-    /** @param environment all of it; this process's own is not looked at */
+    /**
+     * Runs a command and returns its exit code and output.
+     *
+     * @param environment the complete environment of the command; the environment of this process is ignored
+     */
     Kvctl.Ran run(Map<String, String> environment, String... words) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();

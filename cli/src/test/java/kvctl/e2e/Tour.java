@@ -8,20 +8,25 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * examples/tour.kv on a cluster that is not of this machine: who runs its nodes starts and stops them, and kvctl does the rest.
+ * Runs {@code examples/tour.kv} against a cluster whose processes kvctl does not manage. Commands that start, stop or
+ * pause nodes are delegated to the test, and kvctl runs all other commands.
  */
 final class Tour {
     private static final Path SCRIPT = Path.of("../examples/tour.kv");
     private static final Pattern OTHERS = Pattern.compile("(kill|start|pause|resume|restart) (all|leader-of:(\\S+)).*");
 
-    /** Does to a node what kvctl's command of that name does. */
+    /** Performs a lifecycle action on a node, with the same effect as the kvctl command of that name. */
     interface Hands {
         void act(String verb, String node) throws IOException, InterruptedException;
     }
 
     private Tour() {}
 
-    /** @param kvctl finds the cluster without a word */
+    /**
+     * Runs the tour script.
+     *
+     * @param kvctl a runner that is configured to find the cluster without any options
+     */
     static void of(Kvctl kvctl, Path temp, List<String> nodes, Hands hands) throws Exception {
         StringBuilder part = new StringBuilder();
         for (String line : Files.readAllLines(SCRIPT)) {
@@ -47,7 +52,7 @@ final class Tour {
 
     static String leader(Kvctl kvctl, String key) throws Exception {
         String leader = "";
-        while (leader.isEmpty()) { // It may be gone again.
+        while (leader.isEmpty()) { // Retry, because the leader may be lost between the two commands.
             kvctl.run("wait", "leader-of:" + key).succeeds();
             leader = kvctl.run("locate", key, "--no-header", "--timeout", "30s")
                     .succeeds()

@@ -14,17 +14,21 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * An interactive shell on a terminal, without anybody's settings, into which text is pasted as a person does. So zsh takes
- * {@code #} for a word, and a command that reads takes the lines behind it.
+ * An interactive shell on a pseudo-terminal, without any user configuration, into which tests paste text as a person
+ * would. As in a real terminal, zsh treats {@code #} as an ordinary argument, and a command that reads standard input
+ * consumes the following lines.
  */
 final class TypedShell implements AutoCloseable {
-    /** Longer than any command that a page shows. */
+    /** Timeout for one paste, longer than any documented command takes. */
     private static final Duration PATIENCE = Duration.ofMinutes(5);
 
-    /** The time for an idle shell to end, on a busy machine. */
+    /** How long an idle shell may take to exit on a busy machine. */
     private static final Duration LEAVING = Duration.ofSeconds(30);
 
-    /** By name: the command, without its line editor, and what tells of each command that fails. */
+    /**
+     * Maps each shell name to the command that starts it without line editing, and to the trap that reports failed
+     * commands.
+     */
     private static final Map<String, List<String>> SHELLS = Map.of(
             "bash",
             List.of("bash --norc --noprofile --noediting -i", "trap 'printf \"\\n=failed= %s\\n\" $?' ERR"),
@@ -37,7 +41,7 @@ final class TypedShell implements AutoCloseable {
     private int pastes;
     private int seen;
 
-    /** @param setting variables of its environment */
+    /** Starts the shell in {@code directory} with the given additional environment variables. */
     TypedShell(String name, Path folder, Map<String, String> setting) throws IOException {
         out = folder.resolve(name + ".typed");
         ProcessBuilder builder = new ProcessBuilder(
@@ -53,7 +57,7 @@ final class TypedShell implements AutoCloseable {
         paste("stty -echo cols 200 rows 60; PS1= PS2=; " + SHELLS.get(name).get(1));
     }
 
-    /** Everything that comes until the shell waits for the next line. */
+    /** Pastes the text and returns all output until the shell is ready for the next line. */
     String paste(String text) {
         try {
             return typed(text);
@@ -90,21 +94,22 @@ final class TypedShell implements AutoCloseable {
     }
 
     /**
-     * Lets the shell end by itself, and waits for that. The processor time of its commands reaches this process only if each parent
-     * waits for its child, and {@code script} does not once it has got a signal: {@link kvctl.CpuTimeReport} would miss most of it.
+     * Asks the shell to exit and waits for it. The CPU time of its commands is only credited to this process if every
+     * parent waits for its child, which {@code script} does not do after receiving a signal. Killing the shell would
+     * therefore hide most of that time from {@link kvctl.CpuTimeReport}.
      */
     @Override
     public void close() throws IOException {
         try (keys) {
             if (process.isAlive()) {
-                keys.write("exit\nexit\n"); // A shell with jobs only warns the first time.
+                keys.write("exit\nexit\n"); // A shell with running jobs only prints a warning on the first "exit".
                 keys.flush();
                 process.onExit()
                         .completeOnTimeout(process, LEAVING.toSeconds(), TimeUnit.SECONDS)
                         .join();
             }
         } finally {
-            // A command that hangs keeps the shell from reading; its paste has failed the test already.
+            // A hung command prevents the shell from reading "exit". Its paste has already failed the test.
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             process.destroyForcibly().onExit().join();
         }

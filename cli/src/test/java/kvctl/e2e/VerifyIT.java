@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * {@code verify} on real processes: cases that pass, one that can't, ends that nobody planned; each leaves all as it
- * was.
+ * Runs {@code verify} on real processes, with passing cases, a case that cannot pass, and interruptions. Every run must
+ * leave the cluster unchanged.
  */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -51,14 +51,17 @@ final class VerifyIT {
         kvctl.cleanUp();
     }
 
-    /** What users can see of the cluster, but for terms, indexes and the number of the configuration. */
+    /** Returns the user-visible state of the cluster, excluding terms, log indexes and the configuration number. */
     private String seen() throws IOException, InterruptedException {
         return kvctl.run("-e", "wait healthy --timeout 90s", "-e", "scan", "-e", "faults", "-e", "query")
                 .succeeds()
                 .out();
     }
 
-    /** One that breaks links, one that kills and moves, two loads; SimulatedCasesTest has all. */
+    /**
+     * Runs a sample of the cases: one that cuts links, one that kills nodes and migrates shards, and two workloads.
+     * {@code SimulatedCasesTest} runs all of them.
+     */
     @Test
     void casesPassAndLeaveNothing() throws Exception {
         Kvctl.Ran ran = kvctl.run(
@@ -98,7 +101,7 @@ final class VerifyIT {
                 .as("rows in a pipe")
                 .startsWith("name\tsuite\tverdict\t")
                 .contains("\nReElection\traft\tfail\t")
-                // The second where it came while nobody looked.
+                // The second message appears if the leader was elected between two polls.
                 .containsPattern("one leader among |leader within ");
         assertThat(ran.err()).contains("isolate n", "repeat what failed: kvctl verify raft/ReElection");
         assertThat(seen()).isEqualTo(before);
@@ -127,7 +130,8 @@ final class VerifyIT {
         Kvctl.Ran ran = kvctl.script(script).succeeds();
         assertThat(ran.out().lines()).hasSize(1);
         assertThat(ran.err())
-                .contains("raft/FollowerFailure  ") // It ends with all its followers cut off, and nobody to tell.
+                // This case finishes with all followers isolated and its output pipe closed.
+                .contains("raft/FollowerFailure  ")
                 .doesNotContain("raft/ReElection  ");
         assertThat(seen()).isEqualTo(before);
     }
