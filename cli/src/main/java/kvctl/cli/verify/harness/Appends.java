@@ -18,10 +18,13 @@ import kvctl.client.Result;
 import kvctl.text.Durations;
 
 /**
- * The course's clients: each appends {@code client.number;} to its key or reads it, one request after the other, and
- * all is written down. They have no threads, and go on after errors. What a key holds in the end must be every
- * acknowledged append once, every unknown one at most once, and no failed one; and because it tells their order,
- * whether all that was seen is linearizable takes no search.
+ * A workload modeled on the test clients of MIT 6.5840. Each client sends one request at a time, which either appends
+ * {@code <client>.<sequence>;} to its key or reads the key, and records the result. Clients are driven by callbacks,
+ * have no threads of their own, and continue after errors.
+ *
+ * <p>The final value of a key must contain every acknowledged append exactly once, every append with an unknown outcome
+ * at most once, and no failed append. Because that value also reveals the order of the appends, linearizability can be
+ * checked without a search.
  */
 public final class Appends implements CaseLoad {
     private static final long BACK_OFF_MS = 20;
@@ -35,10 +38,11 @@ public final class Appends implements CaseLoad {
     private volatile boolean stopped = true;
 
     /**
-     * @param clients how many; the one with number i uses the key with number i modulo their number, and so the
-     *     connections
-     * @param gets how many of all requests are reads, 0 to 1
-     * @param pauseMs between two requests of a client
+     * Creates an append workload without starting it.
+     *
+     * @param clients the number of clients; connections and keys are assigned to them round-robin
+     * @param readFraction the fraction of requests that are reads, from 0 to 1
+     * @param pauseMs the pause between two requests of the same client
      */
     public Appends(
             TestContext lab, int clients, List<KvClient> connections, List<byte[]> keys, double gets, long pauseMs) {
@@ -66,7 +70,7 @@ public final class Appends implements CaseLoad {
         lab.expect(idle, "all requests of the load to end", "some are still waiting");
     }
 
-    /** Appends of all clients so far. */
+    /** Returns the number of acknowledged appends of all clients so far. */
     int acknowledged() {
         return writers.stream().mapToInt(Writer::acknowledged).sum();
     }
@@ -76,7 +80,10 @@ public final class Appends implements CaseLoad {
         return writers.stream().mapToLong(Writer::answered).sum();
     }
 
-    /** Waits until each client got so many more acknowledged, for which no suite has a bound. */
+    /**
+     * Waits until every client has had {@code countPerClient} more appends acknowledged. The original test suites set
+     * no time limit for this, so the timeout is generous.
+     */
     public void more(int each) {
         List<Integer> before = writers.stream().map(Writer::acknowledged).toList();
         boolean done = lab.until(
@@ -95,7 +102,7 @@ public final class Appends implements CaseLoad {
                 "fewer; " + acknowledged() + " in total");
     }
 
-    /** Longest time between two acknowledgements of one client. */
+    /** Returns the longest time that any client waited between two successful responses. */
     long longestGapMs() {
         return writers.stream().mapToLong(Writer::longestGapMs).max().orElse(0);
     }
@@ -122,7 +129,7 @@ public final class Appends implements CaseLoad {
         lab.say("%d appends, each applied once; %d requests, linearizable", acknowledged(), answered());
     }
 
-    /** One client. */
+    /** A single workload client, which sends requests for one key sequentially and records their results. */
     private final class Writer {
         private final int number;
         private final KvClient client;
@@ -207,11 +214,11 @@ public final class Appends implements CaseLoad {
     }
 
     /**
-     * A request as its client saw it.
+     * A read or an append in the recorded history, as observed by the client that sent it.
      *
-     * @param toNs when it was answered; {@link #NEVER}: its outcome is unknown
-     * @param element that it appended; null: it was a read
-     * @param value that it read
+     * @param endNs the time of the response, or {@link #NEVER} if the outcome is unknown
+     * @param element the appended element, or null for a read
+     * @param value the value that a read returned
      */
     record Seen(long fromNs, long toNs, String element, String value) {
         static final long NEVER = Long.MAX_VALUE;
@@ -226,9 +233,10 @@ public final class Appends implements CaseLoad {
     }
 
     /**
-     * What is wrong with the requests to one key, in words; null if they are linearizable.
+     * Checks the history of one key for linearizability.
      *
-     * @param last what the key holds behind all of them
+     * @param finalValue the value of the key after all operations have finished
+     * @return a description of the violation, or null if the history is linearizable
      */
     static String problem(List<Seen> seen, String last) {
         Map<String, Integer> places = new LinkedHashMap<>();
@@ -254,7 +262,10 @@ public final class Appends implements CaseLoad {
                 : "the append " + strangers + " failed, but was applied";
     }
 
-    /** A request that came into the order before one that had ended when it began. */
+    /**
+     * Looks for a violation of real-time order: an operation that took effect before another one that had already
+     * completed when it started. Returns a description of the violation, or null if there is none.
+     */
     private static String disorder(List<Seen> seen, Map<String, Integer> places) {
         ToIntFunction<Seen> rank =
                 each -> each.element() == null ? 2 * count(each.value()) + 1 : 2 * places.get(each.element());

@@ -1,16 +1,27 @@
 package kvctl.cli.verify.harness;
 
-/** Clients that send requests, whichever, until they are told to stop; and what must be true of all that they saw. */
+/**
+ * A background workload of a test case: clients that send requests until they are stopped, together with a correctness
+ * check of the history that they observed.
+ */
 public interface CaseLoad {
-    /** May be called again after a stop. */
+    /** Starts the clients. A workload may be started again after it has been stopped. */
     void start();
 
-    /** Sends nothing any more, and waits until all is answered. @throws Failed if something has no end */
+    /**
+     * Stops sending requests and waits for all requests in flight to complete.
+     *
+     * @throws Failed if a request does not complete in time
+     */
     void stop();
 
-    /** Requests so far that were answered. */
+    /** Returns the number of requests that have received a response so far. */
     long answered();
 
-    /** @throws Failed if what clients saw breaks a promise */
+    /**
+     * Checks the history that the clients observed.
+     *
+     * @throws Failed if the history violates a consistency guarantee
+     */
     void check();
 }

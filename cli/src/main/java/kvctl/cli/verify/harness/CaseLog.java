@@ -6,7 +6,7 @@ import java.util.Locale;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
-/** What the case that runs has done, and when. */
+/** Records the timestamped steps and the metrics of the currently running test case. */
 public final class CaseLog {
     private final Consumer<String> told;
     private final LongSupplier clockNs;
@@ -14,7 +14,7 @@ public final class CaseLog {
     private CaseMetrics figures = new CaseMetrics();
     private long startNs;
 
-    /** @param told gets each step as it is done */
+    /** Creates a log that passes each formatted step to {@code stepListener} as soon as it is recorded. */
     public CaseLog(Consumer<String> told, LongSupplier clockNs) {
         this.told = told;
         this.clockNs = clockNs;

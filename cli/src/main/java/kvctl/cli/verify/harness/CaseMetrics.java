@@ -7,12 +7,19 @@ import java.util.Map;
 import kvctl.protocol.SizeText;
 import kvctl.text.Durations;
 
-/** What a case measured, beside what the suite allows. Of what is measured more than once the largest is kept. */
+/**
+ * The measurements of a test case, together with the limits that the test suite sets for them. If a metric is recorded
+ * more than once, its maximum is retained.
+ */
 public final class CaseMetrics {
     private final Map<String, Long> values = new LinkedHashMap<>();
     private final Map<String, Long> bounds = new LinkedHashMap<>();
 
-    /** @param name ends with {@code _ms} or {@code _bytes} if it is not a plain number */
+    /**
+     * Records a measurement.
+     *
+     * @param name the metric name, which ends with {@code _ms} for a duration and with {@code _bytes} for a size
+     */
     public void add(String name, long value) {
         values.merge(name, value, Math::max);
     }
@@ -25,12 +32,12 @@ public final class CaseMetrics {
         return values;
     }
 
-    /** The most that the suite allows, where it says something. */
+    /** Returns the maximum allowed value of each metric for which the test suite sets a limit. */
     public Map<String, Long> bounds() {
         return bounds;
     }
 
-    /** For people: {@code leader 812 ms (limit 5.0 s), writes 50}. */
+    /** Formats the metrics for display, for example {@code leader 812 ms (limit 5.0 s), writes 50}. */
     public String text() {
         List<String> words = new ArrayList<>();
         values.forEach((name, value) -> {

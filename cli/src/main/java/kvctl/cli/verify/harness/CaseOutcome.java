@@ -3,21 +3,21 @@ package kvctl.cli.verify.harness;
 import java.util.List;
 
 /**
- * What came of a case.
+ * The result of one test case.
  *
- * @param ms how long it took, without setting the cluster right again
- * @param failure null unless failed
- * @param reason null unless skipped
+ * @param durationMs how long the case ran, excluding the teardown
+ * @param failure the failed assertion, or null unless the case failed
+ * @param skipReason why the case was skipped, or null if it was not
  */
 public record CaseOutcome(
         Scenario scenario, Kind kind, long ms, CaseMetrics figures, List<String> steps, Failed failure, String reason) {
-    /** The verdicts. */
+    /** The verdict of a test case: passed, failed or skipped. */
     public enum Kind {
-        /** All was as it must be. */
+        /** All assertions of the case held. */
         PASS,
-        /** Something was not. */
+        /** An assertion of the case failed. */
         FAIL,
-        /** It was not done, or not to its end. */
+        /** The case was not run, or was abandoned before it finished. */
         SKIP
     }
 }

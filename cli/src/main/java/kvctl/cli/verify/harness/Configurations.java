@@ -8,7 +8,10 @@ import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
 import kvctl.text.Durations;
 
-/** What a case asks of the shard controller: to read configurations and to make them, each when its turn has come. */
+/**
+ * Gives test cases access to the shard controller, to query and change the shard configuration. Requests are retried
+ * until the controller accepts them.
+ */
 public final class Configurations {
     private static final long CHANGE_MS = 180_000;
     private static final long RETRY_MS = 15;
@@ -23,12 +26,18 @@ public final class Configurations {
         return lab.client();
     }
 
-    /** As the controller has it; 0: the newest. */
+    /**
+     * Fetches the shard configuration with the given number from the controller, or the latest one if {@code number} is
+     * 0.
+     */
     public Configuration configuration(long number) {
         return query(number).configuration();
     }
 
-    /** No case has a bound for how long the controller is without a leader. */
+    /**
+     * Queries the controller for a configuration and retries after retryable errors. The timeout is generous, because
+     * no test case limits how long the controller may be without a leader.
+     */
     private Response.ConfigurationReply query(long number) {
         long endNs = lab.nowNs() + lab.lenient(CHANGE_MS) * 1_000_000;
         while (true) {
@@ -43,7 +52,7 @@ public final class Configurations {
         }
     }
 
-    /** Shards that are on their way. */
+    /** Returns the number of shards that are still migrating. */
     public int movesLeft() {
         return query(0).movesLeft();
     }
@@ -63,14 +72,20 @@ public final class Configurations {
         return change("move " + shardId + " " + group, new Change.Move(shardId, group));
     }
 
-    /** Makes the change when its turn has come; its shards may be on their way on return. */
+    /**
+     * Applies a configuration change with retries and logs it as a step. Shards may still be migrating when this method
+     * returns.
+     */
     Configuration change(String text, Change change) {
         Configuration made = make(text, change);
         lab.say("%s: configuration %d", text, made.number());
         return made;
     }
 
-    /** As above, and says nothing. */
+    /**
+     * Applies a configuration change, retrying until the controller accepts it. Unlike {@link #applyAndLog}, this
+     * method does not log a step.
+     */
     public Configuration make(String text, Change change) {
         long endNs = lab.nowNs() + lab.lenient(CHANGE_MS) * 1_000_000;
         while (true) {
@@ -80,7 +95,8 @@ public final class Configurations {
                         .after();
             } catch (KvException e) {
                 Configuration now = configuration(0);
-                if (isIn(now, change)) { // What was sent to a leader that died then may have been done.
+                if (isIn(now, change)) {
+                    // The change may have been applied even though the leader crashed before it responded.
                     return now;
                 }
                 lab.expect(e.code().retryable() && lab.nowNs() < endNs, "'" + text + "' to succeed", e.getMessage());
@@ -100,14 +116,14 @@ public final class Configurations {
         return to != null && now.shardGroups()[move.shardId()] == to.groupId();
     }
 
-    /** Waits until no shard is on its way, and notes how long that took. */
+    /** Waits until all shard migrations have finished, and records the waiting time as a metric. */
     public void settle() {
         long fromNs = lab.nowNs();
         settled();
         lab.took("moves", lab.msSince(fromNs));
     }
 
-    /** Waits until no shard is on its way. */
+    /** Waits until all shard migrations have finished. */
     void settled() {
         long fromNs = lab.nowNs();
         boolean settled = lab.until(() -> movesLeft() == 0, lab.lenient(CHANGE_MS));

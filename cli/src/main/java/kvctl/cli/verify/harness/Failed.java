@@ -1,6 +1,6 @@
 package kvctl.cli.verify.harness;
 
-/** A case did not go as it must. */
+/** Thrown when an assertion of a test case fails. */
 public final class Failed extends RuntimeException {
     private final String expected;
     private final String seen;
@@ -8,10 +8,12 @@ public final class Failed extends RuntimeException {
     private final boolean violated;
 
     /**
-     * @param expected what the suite demands
-     * @param seen what there was instead
-     * @param lookAt commands that show more
-     * @param violated a promise about data is broken, not only a time that was missed
+     * Creates an exception that describes a failed assertion.
+     *
+     * @param expected what the test suite requires
+     * @param actual what was observed instead
+     * @param diagnosticCommands commands that the user can run to investigate the failure
+     * @param safetyViolation true if a guarantee about data was violated, as opposed to a missed time limit
      */
     public Failed(String expected, String seen, String lookAt, boolean violated) {
         super("expected " + expected + "; seen: " + seen);

@@ -6,7 +6,7 @@ import java.util.function.Function;
 import kvctl.cluster.Cluster;
 import kvctl.cluster.FaultSpec;
 
-/** Faults in force that are healed together. */
+/** A handle to a set of injected faults that are healed together. */
 public final class FaultHandle {
     private final TestContext lab;
     private final String text;
@@ -17,8 +17,10 @@ public final class FaultHandle {
     private final long sinceNs;
 
     /**
-     * @param between it has to be made again when one of these was started again
-     * @param faults of those nodes that are there
+     * Creates a handle without injecting its faults.
+     *
+     * @param affectedNodes the nodes whose restart requires the faults to be injected again
+     * @param faultFactory creates the faults for those of the affected nodes that are running
      */
     FaultHandle(
             TestContext lab,
@@ -38,7 +40,7 @@ public final class FaultHandle {
         return faults.apply(here);
     }
 
-    /** Those that are in force. */
+    /** Returns the mutable list of this handle's faults that are currently active. */
     List<Cluster.ActiveFault> made() {
         return made;
     }
@@ -51,12 +53,12 @@ public final class FaultHandle {
         return text;
     }
 
-    /** Nodes that are cut off. */
+    /** Returns the nodes that these faults cut off from the others. */
     List<String> away() {
         return away;
     }
 
-    /** When it was asked for, by {@link TestContext#nowNs}. */
+    /** Returns the time at which the faults were requested, measured by {@link TestContext#nowNs}. */
     public long sinceNs() {
         return sinceNs;
     }

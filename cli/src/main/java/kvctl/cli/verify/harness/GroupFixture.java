@@ -17,20 +17,29 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.text.Durations;
 
-/** One group under test: who leads it, what is written to it, and which of its nodes reach each other. */
+/**
+ * A test fixture for one Raft group. It finds the leader, writes to the group, and injects network faults between the
+ * group's nodes.
+ */
 public final class GroupFixture {
-    /** The suite polls ten times for a leader, about half a second apart. */
+    /**
+     * The time limit for electing a leader. The original test suite polls for a leader ten times, about half a second
+     * apart.
+     */
     private static final long LEADER_MS = 5_000;
 
-    /** In which a command must be agreed on. */
+    /** The time limit for a write to be committed and applied by the expected number of replicas. */
     private static final long AGREE_MS = 10_000;
 
     private static final long LEAD_MS = 30_000;
 
-    /** What a request has on a network that loses messages. */
+    /** The request timeout on a network that drops messages. */
     private static final long LOSSY_MS = 1_000;
 
-    /** Writes after which a log must have been cut, if it is cut at all in a lesson. */
+    /**
+     * The number of writes after which a case stops waiting for log compaction. A cluster that is configured for
+     * teaching has compacted its logs by then.
+     */
     private static final int WRITES_MAX = 60_000;
 
     private static final int FILL_WRITES = 256;
@@ -57,7 +66,7 @@ public final class GroupFixture {
         lab.controller().settled();
     }
 
-    /** As people write it. */
+    /** Joins names into a comma-separated list for display. */
     public static String list(Collection<String> words) {
         return String.join(", ", words);
     }
@@ -78,12 +87,15 @@ public final class GroupFixture {
         return nodes.size() / 2 + 1;
     }
 
-    /** The member that stands so many behind that one, around the circle. */
+    /**
+     * Returns the member that is {@code steps} positions after {@code node} in the member list, wrapping around at the
+     * end.
+     */
     public String after(String node, int steps) {
         return nodes.get((nodes.indexOf(node) + steps) % nodes.size());
     }
 
-    /** All but these. */
+    /** Returns all members of the group except the given ones. */
     public List<String> without(Collection<String> some) {
         return nodes.stream().filter(node -> !some.contains(node)).toList();
     }
@@ -92,7 +104,7 @@ public final class GroupFixture {
         return without(Arrays.asList(some));
     }
 
-    /** Some members by chance, in the group's order. */
+    /** Returns {@code count} randomly chosen members, in the order of the member list. */
     public List<String> random(int count) {
         List<String> left = new ArrayList<>(nodes);
         while (left.size() > count) {
@@ -101,13 +113,17 @@ public final class GroupFixture {
         return left;
     }
 
-    // --- leaders ---
+    // --- leader election ---
 
     NodeStatus.Replica replica(Survey seen, String node) {
         return seen.replica(node, group.name());
     }
 
-    /** What a member that runs says of itself. @throws Failed if it does not answer */
+    /**
+     * Fetches the status of this group's replica on a running node.
+     *
+     * @throws Failed if the node does not respond or has no replica of the group
+     */
     NodeStatus.Replica replica(String node) {
         NodeStatus.Replica[] found = {null};
         boolean there =
@@ -116,7 +132,10 @@ public final class GroupFixture {
         return found[0];
     }
 
-    /** Those among the members that are not cut off, as far as they answer. */
+    /**
+     * Returns the reachable members that report themselves as leader, and asserts that no two of them have the same
+     * term. Members that did not respond to the status poll are ignored.
+     */
     private List<String> leaders(Survey seen) {
         List<String> leading = without(lab.away()).stream()
                 .filter(node -> {
@@ -136,12 +155,19 @@ public final class GroupFixture {
         return replica.is(Role.LEADER);
     }
 
-    /** The one leader among the members that are not cut off. @throws Failed if there is none in time */
+    /**
+     * Waits until exactly one of the reachable members is the leader, and returns that member.
+     *
+     * @throws Failed if no leader is elected in time
+     */
     public String leader() {
         return leader(lab.nowNs(), lab.lenient(LEADER_MS));
     }
 
-    /** As above, and another one than before a trouble that began then. */
+    /**
+     * Waits until exactly one of the reachable members is the leader after a fault, and returns that member. The time
+     * limit for the election counts from {@code sinceNs}, the time of the fault.
+     */
     public String leader(long sinceNs) {
         return leader(sinceNs, lab.bound(LEADER_MS));
     }
@@ -168,7 +194,10 @@ public final class GroupFixture {
         return found[0];
     }
 
-    /** Nobody of those who are not cut off leads, once a leader among them has seen that nobody follows it. */
+    /**
+     * Asserts that no reachable member is the leader, allowing time for a leader that has lost its majority to step
+     * down.
+     */
     public void noLeader() {
         boolean none = lab.until(
                 () -> without(lab.away()).stream().noneMatch(node -> isLeader(replica(node))), lab.lenient(LEADER_MS));
@@ -176,7 +205,7 @@ public final class GroupFixture {
         lab.say("no leader among %s, as expected", list(without(lab.away())));
     }
 
-    /** What each member says of itself. */
+    /** Describes the role and term that each member reports, for use in failure messages. */
     String roles() {
         Survey seen = lab.look();
         return list(nodes.stream()
@@ -192,7 +221,11 @@ public final class GroupFixture {
         return replica(node).term();
     }
 
-    /** The one that all members say. @throws Failed if they don't come to agree */
+    /**
+     * Waits until all members report the same term, and returns that term.
+     *
+     * @throws Failed if the members do not agree in time
+     */
     public long term() {
         long[] term = {0};
         boolean agreed = lab.until(
@@ -205,15 +238,16 @@ public final class GroupFixture {
         return term[0];
     }
 
-    /** Makes the member lead, so that reads show what it holds. */
+    /** Transfers leadership to the given member, so that subsequent reads are served from that member's state. */
     public void lead(String node) {
         boolean leads = lab.until(
                 () -> {
                     if (isLeader(replica(node))) {
                         return true;
                     }
+                    // The transfer fails while the group has no leader.
                     CompletableFuture<Result> asked =
-                            lab.client().transferAsync(group.groupId(), lab.id(node)); // In vain while nobody leads.
+                            lab.client().transferAsync(group.groupId(), lab.id(node));
                     lab.until(asked::isDone, LOSSY_MS);
                     return false;
                 },
@@ -228,15 +262,21 @@ public final class GroupFixture {
     }
 
     /**
-     * One write by anybody, and so many members that have applied it: within ten seconds, as in the suite.
+     * Performs one write and asserts that at least {@code replicaCount} members apply it within ten seconds, the limit
+     * of the original test suite.
      *
-     * @return its index
+     * @return the log index of the write
      */
     public long agree(int count) {
         return agree(count, 1);
     }
 
-    /** As above with some writes at once, of which the last one is there then. @return the highest index */
+    /**
+     * Performs {@code writeCount} concurrent writes to one key. Asserts that at least {@code replicaCount} members
+     * apply them in time, and that the key then holds the value of the write with the highest log index.
+     *
+     * @return the highest log index of the writes
+     */
     public long agree(int count, int many) {
         long fromNs = lab.nowNs();
         int first = writes;
@@ -285,17 +325,20 @@ public final class GroupFixture {
                 .toList());
     }
 
-    /** What the member knows to be committed. */
+    /** Returns the commit index that the given member reports. */
     public long committed(String node) {
         return replica(node).commitIndex();
     }
 
-    /** The last index in the member's log, committed or not. */
+    /** Returns the index of the last entry in the given member's log, whether or not it is committed. */
     public long lastIndex(String node) {
         return replica(node).lastLogIndex();
     }
 
-    /** Writes that a client sends who reaches no other node than this one. */
+    /**
+     * Sends writes from a client that is co-located with the given node, so that the client is cut off whenever the
+     * node is.
+     */
     private List<CompletableFuture<Result>> submit(String node, int count, long limitMs) {
         KvClient client = lab.clientAt(node, limitMs);
         return IntStream.range(0, count)
@@ -304,9 +347,10 @@ public final class GroupFixture {
     }
 
     /**
-     * Submits to members without a majority: for so long nothing of it may be acknowledged, and they commit nothing.
+     * Sends writes to members that have no majority, and asserts that for {@code durationMs} no write is acknowledged
+     * and the members' commit indexes do not advance.
      *
-     * @param limitMs most time for a request
+     * @param timeoutMs the timeout of each request
      */
     public List<CompletableFuture<Result>> nothing(List<String> members, int count, long ms, long limitMs) {
         List<Long> before = members.stream().map(this::committed).toList();
@@ -326,7 +370,7 @@ public final class GroupFixture {
 
     // --- faults ---
 
-    /** Cuts each of these off from all other members. */
+    /** Cuts each of the given nodes off from all other members of the group. */
     public FaultHandle isolate(String... some) {
         return isolate(Arrays.asList(some));
     }
@@ -336,10 +380,10 @@ public final class GroupFixture {
     }
 
     /**
-     * As above.
+     * Cuts each of the given nodes off from all other members of the group, optionally together with other faults.
      *
-     * @param where what else is to be said of it
-     * @param first faults that are made before that, and are healed with it
+     * @param details text to append to the logged step
+     * @param extraFaults faults that are injected before the links are cut and are healed together with them
      */
     public FaultHandle isolate(List<String> some, String where, FaultSpec... first) {
         List<FaultSpec> faults = new ArrayList<>(Arrays.asList(first));
@@ -353,7 +397,7 @@ public final class GroupFixture {
         return FaultSpec.of("cut", links, "", Fault.Cut::new, lab::id);
     }
 
-    /** Cuts all links between two parts; null if one of them is empty. */
+    /** Cuts all links between two sets of nodes. Returns null if either set is empty. */
     public FaultHandle partition(List<String> left, List<String> right) {
         if (left.isEmpty() || right.isEmpty()) {
             return null;
@@ -366,12 +410,18 @@ public final class GroupFixture {
                 cut(List.of(new FaultSpec.Links(left, right))));
     }
 
-    /** The suite's unreliable network: 0 to 26 ms late, and every tenth message lost. */
+    /**
+     * Emulates the unreliable network of the original test suite: messages are delayed by 0 to 26 ms, and 10% of them
+     * are dropped.
+     */
     public FaultHandle unreliable() {
         return lossy(lab, nodes);
     }
 
-    /** The suite's long reordering, which delays two thirds of the answers: here a third of all messages. */
+    /**
+     * Emulates the "long reordering" mode of the original test suite. That mode delays two thirds of the RPC replies,
+     * while this one delays a third of all messages.
+     */
     public FaultHandle reorder() {
         return lab.lossy(
                 "long reordering",
@@ -406,8 +456,9 @@ public final class GroupFixture {
     }
 
     /**
-     * Clients for a load. On an unreliable network each is beside a member, one after the other, and soon gives up a
-     * request whose answer was lost.
+     * Returns the clients for a workload. On an unreliable network, the clients are co-located with the members
+     * round-robin and have a short timeout, so that they soon give up on a request whose response was lost. Otherwise,
+     * the list contains only the shared client.
      */
     public List<KvClient> clients(int count, boolean unreliable) {
         return unreliable ? beside(lab, nodes, count) : List.of(lab.client());
@@ -421,15 +472,15 @@ public final class GroupFixture {
 
     // --- snapshots ---
 
-    /** The first index that this member's log still has. */
+    /** Returns the index of the oldest entry that the given member's log still contains. */
     public long firstIndex(String node) {
         return replica(node).firstLogIndex();
     }
 
     /**
-     * Overwrites a few keys until these members' logs begin behind the index.
+     * Forces log compaction by overwriting a few keys until the log of every given member starts after {@code index}.
      *
-     * @throws Skipped if logs are cut too seldom here
+     * @throws Skipped if the cluster takes snapshots too rarely
      */
     public void cutLogs(List<String> members, long behind) {
         long fromNs = lab.nowNs();

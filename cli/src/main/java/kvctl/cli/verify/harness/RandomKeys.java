@@ -9,11 +9,17 @@ import kvctl.cli.verify.workload.CheckLoad;
 import kvctl.cli.verify.workload.HistoryChecker;
 import kvctl.client.KvClient;
 
-/** All operations on some keys by all clients: what {@code kvctl check} runs. */
+/**
+ * A workload in which all clients perform random operations of all kinds on a shared set of keys. It uses the same load
+ * generator as {@code kvctl check}.
+ */
 public final class RandomKeys implements CaseLoad {
     private static final long END_MS = 30_000;
 
-    /** Fewer answers for each client prove nothing; on a slow machine a load goes on until it has them. */
+    /**
+     * The minimum average number of responses per client for the check to be meaningful. On a slow machine, the
+     * workload keeps running until it reaches this number.
+     */
     private static final int LEAST = 5;
 
     private static final long LEAST_MS = 60_000;
@@ -26,7 +32,11 @@ public final class RandomKeys implements CaseLoad {
     private long answered;
     private int rounds;
 
-    /** @param options each start has a seed, and keys, of its own */
+    /**
+     * Creates a workload on random keys without starting it.
+     *
+     * @param options the base options, from which each start derives its own seed and key prefix
+     */
     public RandomKeys(TestContext lab, List<KvClient> connections, CheckLoad.Options options) {
         this.lab = lab;
         this.connections = connections;

@@ -5,36 +5,36 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * What a case needs of the cluster.
+ * The number of nodes and the capabilities that a test case requires of the cluster.
  *
- * @param servers of the group in the suite; with fewer nodes it is done to as many as there are, {@value #LEAST} at
- *     least
- * @param powers what must be possible
+ * @param servers the group size in the original test suite; on a smaller cluster the case runs with a smaller group,
+ *     which must have at least {@value #MIN_NODES} nodes
+ * @param capabilities the kinds of operations that the cluster must allow
  */
 public record Requirements(int servers, Set<Power> powers) {
-    /** With fewer there is no majority without one of them. */
+    /** The smallest group that still has a majority when one node fails. */
     public static final int LEAST = 3;
 
     static final String PAUSED = "moves are paused (kvctl migrate resume)";
 
-    /** What can be done to a cluster. */
+    /** A kind of disruptive operation that a cluster may allow a test case to perform. */
     public enum Power {
-        /** Nodes obey commands that break their links. */
+        /** The nodes accept fault injection commands for their network links. */
         FAULTS,
-        /** Nodes are processes of this machine, to be killed and started. */
+        /** The nodes are local processes that can be killed and restarted. */
         KILLS,
-        /** Groups may join and leave. */
+        /** Shard migrations are not paused, so groups can join and leave. */
         MOVES
     }
 
-    /** What the cluster offers. */
+    /** The number of nodes and the capabilities that the cluster under test provides. */
     public record Stage(int nodes, Set<Power> powers) {}
 
     public static Requirements of(int servers, Power... powers) {
         return new Requirements(servers, new TreeSet<>(Set.of(powers)));
     }
 
-    /** Why it can't be done there; null if it can. */
+    /** Returns the reason why the case cannot run on the given cluster, or null if all requirements are met. */
     public String missing(Stage stage) {
         if (stage.nodes() < LEAST) {
             return "needs " + LEAST + " nodes";
@@ -51,7 +51,7 @@ public record Requirements(int servers, Set<Power> powers) {
         return null;
     }
 
-    /** For people: {@code 5 nodes, faults, kills}. */
+    /** Formats the requirements for display, for example {@code 5 nodes, faults, kills}. */
     public String text() {
         StringBuilder text = new StringBuilder(servers + " nodes");
         powers.forEach(power -> text.append(", ").append(power.name().toLowerCase(Locale.ROOT)));

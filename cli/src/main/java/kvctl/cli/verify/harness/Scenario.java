@@ -3,17 +3,24 @@ package kvctl.cli.verify.harness;
 import java.util.List;
 
 /**
- * One case of the catalogue.
+ * A test case of {@code kvctl verify} or a demo of {@code kvctl demo}.
  *
- * @param what it does, in a line
- * @param body null: it can't be seen from outside, and is simulated
- * @param test the simulated form, as {@code mvn test -Dtest=} takes it; null if there is none
- * @param part of the course that it belongs to, such as {@code 3A}, which ends its name there; null: of none
+ * @param description a one-line summary of what the case does
+ * @param body the code of the case, or null if the behavior cannot be observed from outside the nodes and is tested
+ *     only in the simulator
+ * @param simulatedTest the simulator test that covers the case, in the syntax of {@code mvn test -Dtest=}, or null if
+ *     there is none
+ * @param part the lab part of MIT 6.5840 that the case belongs to, such as {@code 3A}, which is the suffix of the
+ *     original test name; null if there is none
  */
 public record Scenario(Suite suite, String name, Requirements needs, String what, Body body, String test, String part) {
-    /** Does it. Ends without a word if all is as it must be. */
+    /** The code of a test case, which returns normally if the case passes. */
     public interface Body {
-        /** @throws Failed if it is not */
+        /**
+         * Runs the test case.
+         *
+         * @throws Failed if an assertion fails
+         */
         void run(TestContext lab);
     }
 
@@ -25,7 +32,7 @@ public record Scenario(Suite suite, String name, Requirements needs, String what
         return new Scenario(suite, name, null, what, null, test, null);
     }
 
-    /** These cases, as a part of the course. */
+    /** Returns copies of the given cases that are assigned to a lab part of the course, such as {@code 3A}. */
     public static List<Scenario> part(String part, List<Scenario> cases) {
         return cases.stream()
                 .map(each -> new Scenario(each.suite, each.name, each.needs, each.what, each.body, each.test, part))
@@ -36,7 +43,7 @@ public record Scenario(Suite suite, String name, Requirements needs, String what
         return body != null;
     }
 
-    /** Two suites may have a case of one name. */
+    /** Returns the name of the case qualified by its suite, because two suites may contain cases with the same name. */
     public String fullName() {
         return suite.word() + "/" + name;
     }

@@ -18,7 +18,10 @@ import kvctl.protocol.Configuration;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 
-/** The suite's groups 100, 101 and 102 beside those of the cluster, and keys whose values are known. */
+/**
+ * A test fixture for the sharded store. It manages the three replica groups 100, 101 and 102 of the original test
+ * suite, which join alongside the cluster's existing groups, and tracks the expected values of the keys that it writes.
+ */
 public final class ShardKvFixture {
     private static final int GROUPS = 3;
     private static final int SERVERS = 3;
@@ -37,25 +40,28 @@ public final class ShardKvFixture {
         this.clients = List.of(lab.client());
     }
 
-    /** From now on messages of all nodes get late and lost, and those of the clients, which are beside nodes now. */
+    /**
+     * Starts delaying and dropping the messages of all nodes. The fixture switches to clients that are co-located with
+     * nodes, so that client messages are affected too.
+     */
     public FaultHandle unreliable() {
         clients = GroupFixture.beside(lab, lab.nodes(), lab.nodes().size());
         return GroupFixture.lossy(lab, lab.nodes());
     }
 
-    /** For loads. */
+    /** Returns the clients that workloads should use. */
     public List<KvClient> clients() {
         return clients;
     }
 
-    /** Each request by another one. */
+    /** Returns the next client in round-robin order. */
     private KvClient client() {
         return clients.get(next++ % clients.size());
     }
 
     /**
-     * Groups that have no node in common, and whose death leaves every other group its majority: of three nodes each if
-     * there are so many, else of one.
+     * Creates a fixture whose groups share no nodes, so that killing one of them leaves every other group its majority.
+     * Each group has three nodes if the cluster is large enough, and one node otherwise.
      */
     public static ShardKvFixture apart(TestContext lab) {
         List<String> all = lab.nodesForKills();
@@ -84,7 +90,7 @@ public final class ShardKvFixture {
                         <= (group.nodeIds().size() - 1) / 2);
     }
 
-    /** Groups of three that have two nodes in common. */
+    /** Creates a fixture whose groups have three nodes each, two of which are shared by all groups. */
     public static ShardKvFixture together(TestContext lab) {
         List<String> all = lab.nodes();
         return new ShardKvFixture(
@@ -140,7 +146,7 @@ public final class ShardKvFixture {
         return lab.controller().configuration(0).group(name(group)).groupId();
     }
 
-    /** Shards that the group is to have. */
+    /** Returns the shards that the latest configuration assigns to the given group. */
     public List<Integer> shards(int group) {
         Configuration now = lab.controller().configuration(0);
         int id = now.group(name(group)).groupId();
@@ -154,7 +160,7 @@ public final class ShardKvFixture {
         return shards;
     }
 
-    /** So many keys, evenly over the shards. */
+    /** Generates {@code count} keys that are spread evenly over the given shards. */
     public List<byte[]> keys(List<Integer> shards, int count) {
         return IntStream.range(0, count)
                 .mapToObj(i -> lab.key(shards.get(i % shards.size()), "k" + i))
@@ -172,9 +178,9 @@ public final class ShardKvFixture {
                 .toArray();
     }
 
-    // --- values ---
+    // --- writing and checking values ---
 
-    /** Puts so many keys into these shards. */
+    /** Writes {@code count} keys with random values to the given shards, and remembers the values for later checks. */
     public void put(List<Integer> shards, int count, int bytes) {
         lab.controller().settle();
         List<CompletableFuture<Result>> puts = new ArrayList<>();
@@ -188,7 +194,10 @@ public final class ShardKvFixture {
         lab.say("%d puts into %d shards", count, shards.size());
     }
 
-    /** Sends it until it is answered, under the name that it had the first time: so it takes effect once. */
+    /**
+     * Retries a request until it succeeds or the deadline passes. Every retry reuses the original request id, so the
+     * request takes effect only once.
+     */
     private CompletableFuture<Result> repeated(Function<RequestId, CompletableFuture<Result>> request) {
         CompletableFuture<Result> end = new CompletableFuture<>();
         repeat(request, null, lab.nowNs() + lab.lenient(CLIENT_MS) * 1_000_000, end);
@@ -212,14 +221,14 @@ public final class ShardKvFixture {
         });
     }
 
-    /** Random letters. */
+    /** Returns a string of random lowercase letters. */
     private String text(int length) {
         return Stream.generate(() -> String.valueOf((char) ('a' + lab.random().nextInt(26))))
                 .limit(length)
                 .reduce("", String::concat);
     }
 
-    /** All keys have exactly the values that they should have. */
+    /** Asserts that every key written through this fixture has its expected value. */
     public void check() {
         long fromNs = lab.nowNs();
         read();

@@ -1,6 +1,9 @@
 package kvctl.cli.verify.harness;
 
-/** A case turned out not to be possible here, or was interrupted. The message says why. */
+/**
+ * Thrown when a test case cannot run on this cluster or is interrupted. The message gives the reason for skipping the
+ * case.
+ */
 public final class Skipped extends RuntimeException {
     public Skipped(String reason) {
         super(reason);

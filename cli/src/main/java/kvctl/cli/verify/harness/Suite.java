@@ -2,23 +2,26 @@ package kvctl.cli.verify.harness;
 
 import java.util.Locale;
 
-/** The course's suites, in the order of its labs. */
+/** The test suites of MIT 6.5840, in the order of the course's labs. */
 public enum Suite {
-    /** One group's log. */
+    /** Tests leader election and log replication in a single Raft group. */
     RAFT,
-    /** A state machine on a log. */
+    /** Tests the replicated state machine on top of the Raft log. */
     RSM,
-    /** Versioned puts. */
+    /** Tests versioned puts (compare-and-set). */
     KVSRV,
-    /** The store on one group. */
+    /** Tests the key-value store on a single Raft group. */
     KVRAFT,
-    /** Configurations. */
+    /** Tests the shard controller and its configurations. */
     SHARDCTRLER,
-    /** Groups and shards that move. */
+    /** Tests the sharded store while groups join and leave and shards migrate. */
     SHARDKV,
-    /** A lock on top of the store. */
+    /** Tests a distributed lock that is built on the key-value store. */
     LOCK,
-    /** No suite of the course, and not in the catalogue: {@code cases.Demos}. */
+    /**
+     * The demos of {@code kvctl demo}, defined in {@code Demos}. They are not part of the course and are not listed in
+     * the catalogue of test cases.
+     */
     DEMO;
 
     public String word() {

@@ -14,25 +14,29 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * Leaves the cluster as it was, also behind a case that failed or was interrupted: no faults, all nodes up, no groups
- * and no keys of this run, and every shard where it was. What others broke meanwhile stays as it is.
+ * Restores the cluster to its original state, even after a test case has failed or been interrupted. It heals faults,
+ * restarts killed nodes, removes the groups and keys of this run, and moves every shard back to its original group.
+ * Faults that others have injected in the meantime are left in place.
  */
 public final class Teardown {
-    /** The key that is there while a run has the cluster. */
+    /** The key that exists while a run is using the cluster. It acts as a lock against concurrent runs. */
     public static final String MARK = "verify:running";
 
     private static final long SOUND_MS = 180_000;
 
-    /** A shard takes a configuration of its own to go back; more than so many are left where they are. */
+    /**
+     * The maximum number of shards that are moved back to their original groups, because each one needs its own
+     * configuration change. If more shards are displaced, all of them stay where they are.
+     */
     private static final int MOVES_MAX = 64;
 
     private final TestContext lab;
     private final Configuration beginning;
 
     /**
-     * Remembers how it is.
+     * Records the current shard configuration and locks the cluster for this run.
      *
-     * @throws UserException (conflict) if another run has the cluster
+     * @throws UserException with the conflict exit code if another run is using the cluster
      */
     public Teardown(TestContext lab) {
         this.lab = lab;
@@ -47,7 +51,12 @@ public final class Teardown {
         }
     }
 
-    /** After each case. @throws Failed if the cluster can't be set right */
+    /**
+     * Cleans up after a test case: heals its faults, restarts killed nodes, stops its workloads, and removes its groups
+     * and keys.
+     *
+     * @throws Failed if the cluster does not become healthy again
+     */
     public void afterCase() {
         lab.uninterruptible(true);
         try {
@@ -64,7 +73,11 @@ public final class Teardown {
         }
     }
 
-    /** After the last case. @return what is not as it was, in a line; null if all is */
+    /**
+     * Cleans up after the last test case, restores the original shard assignment and releases the lock on the cluster.
+     *
+     * @return a one-line description of what was not restored, or null if everything was
+     */
     public String afterAll() {
         lab.uninterruptible(true);
         try {
@@ -80,7 +93,12 @@ public final class Teardown {
 
     // --- faults and processes ---
 
-    /** A node that was busy may have missed that a fault is healed. @return null if there is none */
+    /**
+     * Heals the faults of the test case again, because a busy node may have missed the previous request, and then
+     * checks the health of the cluster.
+     *
+     * @return a description of the remaining problem, or null if there is none
+     */
     private String problem() {
         lab.healFaults();
         ClusterView seen;
@@ -108,7 +126,10 @@ public final class Teardown {
         lab.controller().settled();
     }
 
-    /** Balance may have sent shards elsewhere than where they came from. */
+    /**
+     * Moves shards back to their original groups, because rebalancing may have assigned them to other groups. Returns a
+     * message for the user if there are too many to move back, and null otherwise.
+     */
     private String putBack() {
         int[] now = lab.controller().configuration(0).shardGroups();
         int[] then = beginning.shardGroups();

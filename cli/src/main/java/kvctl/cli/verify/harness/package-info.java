@@ -1,6 +1,11 @@
 /**
- * The verbs of a case that breaks a cluster and says what must hold. {@code TestContext} has clients, faults and processes of a {@link
- * kvctl.cluster.Cluster}, {@code GroupFixture} one group, and {@code Configurations} who owns what; {@code CaseLog} tells what they did. A
- * bound that is missed throws {@code Failed}, and whatever happens, {@code Teardown} leaves the cluster as it was.
+ * Provides the test harness for the cases of {@code kvctl verify}, which inject faults into a cluster and assert how it
+ * behaves.
+ *
+ * <p>{@code TestContext} gives a case access to the clients, faults and node processes of a
+ * {@link kvctl.cluster.Cluster}. {@code GroupFixture} drives a single Raft group, {@code ShardControllerFixture} reads
+ * and changes the assignment of shards to groups, and {@code CaseLog} records the steps that they perform. A failed
+ * assertion or an exceeded time limit throws {@code Failed}. However a case ends, {@code Teardown} restores the cluster
+ * to its original state.
  */
 package kvctl.cli.verify.harness;
