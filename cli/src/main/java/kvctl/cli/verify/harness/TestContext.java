@@ -28,11 +28,13 @@ import kvctl.text.Durations;
 import kvctl.text.UserException;
 
 /**
- * The cluster in the hands of a case: clients, faults, processes, changes of its groups. Whether its nodes run or are
- * simulated, a case can't tell. One thread; a case that is interrupted ends at its next wait.
+ * The interface through which a test case controls the cluster: clients, assertions, fault injection, node processes
+ * and group changes. It hides whether the nodes are real processes or simulated.
+ *
+ * <p>This class is used by a single thread. An interrupted case stops the next time that it waits.
  */
 public final class TestContext {
-    /** The names of all groups that cases let join begin so. */
+    /** The name prefix of all groups that test cases add to the cluster. */
     public static final String GROUP = "verify-";
 
     private static final int LOOK_MS = 400;
@@ -40,13 +42,13 @@ public final class TestContext {
     private static final long CLIENT_MS = 10_000;
     private static final long START_MS = 180_000;
 
-    /** A node that runs answers by then, however busy the machine is. */
+    /** The time within which a running node must respond to a status poll, even on a heavily loaded machine. */
     private static final long ANSWER_MS = 20_000;
 
     private static final int ASK_MS = 2_000;
     private static final long HEAL_MS = 10_000;
 
-    /** What is awaited by who only lets time pass. */
+    /** A future that never completes. Waiting for it with a timeout lets real or virtual time pass. */
     private static final CompletableFuture<?> NEVER = new CompletableFuture<>();
 
     private final Cluster cluster;
@@ -68,16 +70,20 @@ public final class TestContext {
     private boolean uninterruptible;
 
     /**
-     * What the user chose.
+     * The settings of a test run.
      *
-     * @param run a number that no other run has on this cluster
-     * @param seed of all that is drawn
-     * @param full the suite's own durations, not those for a classroom
-     * @param patience all bounds of time are multiplied by it
+     * @param runId a number that is unique among the runs on this cluster
+     * @param seed the seed for all random choices
+     * @param full whether to use the durations of the original test suites instead of the shorter defaults
+     * @param patience the factor by which all time limits are multiplied
      */
     public record Options(long run, long seed, boolean full, double patience) {}
 
-    /** @param stopped whether the user wants an end */
+    /**
+     * Creates the context for a test run.
+     *
+     * @param stopRequested reports whether the user has asked to stop the run
+     */
     public TestContext(Cluster cluster, CaseLog journal, Options options, BooleanSupplier stopped) {
         this.cluster = cluster;
         this.journal = journal;
@@ -89,7 +95,10 @@ public final class TestContext {
         this.controller = new Configurations(this);
     }
 
-    /** A case begins: the same seed and case make the same choices, whatever was before. */
+    /**
+     * Prepares this context for a new test case. The random generator is seeded from the run's seed and the case name,
+     * so a case makes the same choices regardless of which cases ran before it.
+     */
     public void begin(Scenario scenario) {
         name = scenario.name();
         random = new SplittableRandom(
@@ -97,7 +106,7 @@ public final class TestContext {
         journal.begin();
     }
 
-    // --- talking ---
+    // --- logging, metrics and assertions ---
 
     public void say(String format, Object... words) {
         journal.say(String.format(Locale.ROOT, format, words));
@@ -111,7 +120,12 @@ public final class TestContext {
         count(figure + "_bytes", value);
     }
 
-    /** A time, and the most that it may be: a {@link #bound}. @throws Failed if it took longer */
+    /**
+     * Records a duration as a metric and asserts that it does not exceed {@code limitMs}, which should come from
+     * {@link #scaledLimitMs}.
+     *
+     * @throws Failed if the duration exceeds the limit
+     */
     public void within(String figure, long ms, long mostMs) {
         String key = figure.replace(' ', '_') + "_ms";
         journal.figures().bound(key, mostMs);
@@ -121,19 +135,26 @@ public final class TestContext {
         }
     }
 
-    /** A time for which the suite has no bound. */
+    /** Records a duration for which the test suite sets no limit. */
     public void took(String figure, long ms) {
         count(figure + "_ms", ms);
     }
 
-    /** @throws Failed unless so */
+    /**
+     * Asserts a condition whose failure is not a safety violation, such as progress within a time limit.
+     *
+     * @throws Failed if the condition is false
+     */
     public void expect(boolean asItMustBe, String expected, String seen) {
         if (!asItMustBe) {
             throw late(expected, seen);
         }
     }
 
-    /** As above, about data: that it is lost, doubled or stale. */
+    /**
+     * Asserts a safety property. If the condition is false, the test case fails with a report that data was lost,
+     * duplicated or stale.
+     */
     public void promise(boolean kept, String expected, String seen) {
         if (!kept) {
             throw new Failed(expected, seen, "kvctl status; kvctl cluster logs NODE", true);
@@ -144,9 +165,12 @@ public final class TestContext {
         return new Failed(expected, seen, "kvctl status; kvctl cluster logs NODE", false);
     }
 
-    // --- time and chance ---
+    // --- time and randomness ---
 
-    /** Something for a classroom, or as in the suite. */
+    /**
+     * Returns {@code fullValue} if the run uses the durations of the original test suites ({@code --full}), and
+     * {@code quickValue} otherwise.
+     */
     public int pick(int classroom, int suite) {
         return options.full() ? suite : classroom;
     }
@@ -155,12 +179,15 @@ public final class TestContext {
         return random;
     }
 
-    /** A bound of the suite with the user's patience. */
+    /** Returns a time limit of the test suite multiplied by the {@code --patience} factor. */
     public long bound(long ms) {
         return Math.round(ms * options.patience());
     }
 
-    /** A time that is given to what is no promise; patience does not shorten it. */
+    /**
+     * Scales a timeout that only guards against hangs and is not a limit under test. The {@code --patience} factor can
+     * lengthen such a timeout but never shortens it.
+     */
     public long lenient(long ms) {
         return Math.round(ms * Math.max(1, options.patience()));
     }
@@ -169,7 +196,7 @@ public final class TestContext {
         until(() -> false, ms);
     }
 
-    /** @return false if it is not so after {@code ms} */
+    /** Polls a condition until it holds. Returns false if it still does not hold after {@code ms} milliseconds. */
     public boolean until(BooleanSupplier condition, long ms) {
         long endNs = nowNs() + ms * 1_000_000;
         while (!condition.getAsBoolean()) {
@@ -183,7 +210,7 @@ public final class TestContext {
         return true;
     }
 
-    /** @return false if it has not come to an end after {@code ms} */
+    /** Waits for a future to complete. Returns false if it has not completed after {@code ms} milliseconds. */
     private boolean await(CompletableFuture<?> end, long ms) {
         try {
             return cluster.await(end, ms);
@@ -193,7 +220,11 @@ public final class TestContext {
         }
     }
 
-    /** An answer. @throws Failed if there is none in time, or an error */
+    /**
+     * Waits for the response to a request and returns it.
+     *
+     * @throws Failed if the request fails or no response arrives in time
+     */
     public <T> T await(CompletableFuture<T> future, String what) {
         try {
             return answer(future, what);
@@ -202,7 +233,12 @@ public final class TestContext {
         }
     }
 
-    /** As above. @throws KvException if the answer is an error */
+    /**
+     * Waits for the response to a request and returns it, leaving request errors for the caller to handle.
+     *
+     * @throws KvException if the request fails
+     * @throws Failed if no response arrives in time
+     */
     public <T> T answer(CompletableFuture<T> future, String what) {
         long endNs = nowNs() + 2 * lenient(CLIENT_MS) * 1_000_000;
         while (!await(future, STEP_MS)) {
@@ -224,7 +260,7 @@ public final class TestContext {
         return (nowNs() - ns) / 1_000_000;
     }
 
-    /** For clients that rest between two requests. */
+    /** Schedules a task on the cluster's clock. Workload clients use this to pause between requests. */
     public void later(long ms, Runnable task) {
         cluster.later(ms, task);
     }
@@ -241,14 +277,14 @@ public final class TestContext {
         }
     }
 
-    /** From now on the user can't interrupt: something is set right. */
+    /** Sets whether stop requests from the user are ignored, as they are while the cluster is being restored. */
     void uninterruptible(boolean on) {
         uninterruptible = on;
     }
 
-    // --- what there is ---
+    // --- cluster state ---
 
-    /** In the order of the topology. */
+    /** Returns the names of all nodes, in the order of the topology. */
     public List<String> nodes() {
         return beginning.nodes().stream().map(ShardMap.Node::name).toList();
     }
@@ -265,7 +301,10 @@ public final class TestContext {
                 .name();
     }
 
-    /** Those that are not in the controller first. */
+    /**
+     * Returns the names of all nodes, with the members of the controller group last so that they are least likely to be
+     * killed.
+     */
     public List<String> nodesForKills() {
         List<Integer> controllers = beginning.group(ShardMap.CONTROLLER).nodeIds();
         return beginning.nodes().stream()
@@ -278,12 +317,16 @@ public final class TestContext {
         return beginning.shardGroups().length;
     }
 
-    /** What all nodes say now. */
+    /** Polls all nodes once for their current status. */
     public Survey look() {
         return cluster.look(nodes(), LOOK_MS);
     }
 
-    /** What these nodes say, which run. @throws Failed if one of them does not answer */
+    /**
+     * Polls the given running nodes until all of them have reported their status.
+     *
+     * @throws Failed if one of the nodes does not respond in time
+     */
     Survey ask(Collection<String> names) {
         Survey[] seen = {null};
         boolean answered = until(
@@ -299,7 +342,11 @@ public final class TestContext {
         return seen[0];
     }
 
-    /** Who owns what now, as far as a node knows. @throws Failed if none answers */
+    /**
+     * Fetches the current shard map, as known to the nodes that respond.
+     *
+     * @throws Failed if no node responds in time
+     */
     public ShardMap map() {
         ShardMap[] map = {null};
         boolean known = until(() -> (map[0] = look().map()) != null, lenient(ANSWER_MS));
@@ -311,12 +358,12 @@ public final class TestContext {
         return cluster;
     }
 
-    /** Configurations, and who changes them. */
+    /** Returns the fixture for querying and changing the shard configuration. */
     public Configurations controller() {
         return controller;
     }
 
-    /** Nodes that others don't reach now, because of this case. */
+    /** Returns the nodes that the current test case has killed or cut off. */
     public Set<String> away() {
         Set<String> away = new LinkedHashSet<>(dead);
         troubles.forEach(trouble -> away.addAll(trouble.away()));
@@ -324,8 +371,9 @@ public final class TestContext {
     }
 
     /**
-     * A group of so many servers: one that is there, or one that joins for the cases of this run, or, where there are
-     * not so many nodes, a smaller one.
+     * Returns a fixture for a Raft group with the given number of servers, or for a smaller group if the cluster has
+     * too few nodes. An existing group is used if one fits. Otherwise, a new group joins and stays for the rest of the
+     * run.
      */
     public GroupFixture group(int servers) {
         int most = (nodes().size() - 1) / 2 * 2 + 1;
@@ -352,24 +400,29 @@ public final class TestContext {
         return team;
     }
 
-    /** Groups that stay until the end of the run. */
+    /** Returns the names of the added groups that test cases share and that are removed only at the end of the run. */
     Set<String> kept() {
         return kept;
     }
 
     // --- clients ---
 
-    /** For all; its requests have ten seconds. */
+    /**
+     * Returns the client that all test cases share. Its request timeout is ten seconds, extended by {@code --patience}.
+     */
     public KvClient client() {
         return client;
     }
 
-    /** One beside a node: it reaches the others as that node does. */
+    /**
+     * Creates a client that is co-located with the given node, so that the node's network faults also apply to the
+     * client.
+     */
     public KvClient clientAt(String node, long timeoutMs) {
         return connect(node, timeoutMs);
     }
 
-    /** One with more or less time for a request. */
+    /** Creates a client with the given request timeout. */
     public KvClient client(long timeoutMs) {
         return connect(null, timeoutMs);
     }
@@ -380,22 +433,31 @@ public final class TestContext {
         return made;
     }
 
-    /** Done when the case ends, however it does: a load that nobody stopped would go on. */
+    /**
+     * Registers an action that runs when the test case ends, whether or not it passes. Workloads use this so that they
+     * do not keep running after a failure.
+     */
     public void atEnd(Runnable stop) {
         atEnd.add(stop);
     }
 
-    /** Keys with names of their own; a case adds them, and they are deleted with the others. */
+    /**
+     * Returns the mutable set of keys that do not have the run's key prefix. A test case adds such keys so that the
+     * teardown deletes them too.
+     */
     public Set<String> named() {
         return named;
     }
 
-    /** All other keys of this run begin so, and no others. */
+    /**
+     * Returns the key prefix that is unique to this run. All keys of the run start with it, except those in
+     * {@link #extraKeys}.
+     */
     public String prefix() {
         return prefix;
     }
 
-    /** A key of that shard that no other case has. */
+    /** Generates a key that belongs to the given shard and is unique to the current test case. */
     byte[] key(int shardId, String word) {
         for (int i = 0; ; i++) {
             byte[] key = bytes(prefix + name + ":{" + i + "}" + word);
@@ -425,7 +487,7 @@ public final class TestContext {
         return await(client.appendAsync(key, bytes(value)), "append");
     }
 
-    /** Those that were answered. */
+    /** Returns the number of futures that have completed successfully. */
     public static long done(Collection<? extends CompletableFuture<?>> futures) {
         return futures.stream()
                 .filter(future -> future.isDone() && !future.isCompletedExceptionally())
@@ -435,16 +497,21 @@ public final class TestContext {
     // --- faults ---
 
     /**
-     * Makes faults.
+     * Injects faults, logs them as a step, and returns a handle for healing them.
      *
-     * @param text what they come to, for people, and {@code where}
-     * @param away nodes that are cut off by them
+     * @param description a readable summary of the faults, which is logged followed by {@code details}
+     * @param isolatedNodes the nodes that the faults cut off
      */
     FaultHandle trouble(String text, String where, List<String> away, FaultSpec... faults) {
         return trouble(new FaultHandle(this, text, away, List.of(), all -> List.of(faults)), where);
     }
 
-    /** As above, of messages between nodes that may be killed. @param faults of those that are there */
+    /**
+     * Injects message faults between nodes that may be killed later. The faults are injected again when one of the
+     * nodes restarts.
+     *
+     * @param faults creates the faults for the nodes that are running
+     */
     FaultHandle lossy(String text, String where, List<String> nodes, Function<List<String>, List<FaultSpec>> faults) {
         return trouble(new FaultHandle(this, text, List.of(), nodes, faults), where);
     }
@@ -469,14 +536,14 @@ public final class TestContext {
         }
     }
 
-    /** For {@link FaultHandle}. */
+    /** Heals the faults of a handle and logs the step. Test cases call this through {@link FaultHandle#heal}. */
     void heal(FaultHandle trouble) {
         healAll(trouble);
         troubles.remove(trouble);
         say("heal: %s", trouble.text());
     }
 
-    /** Who was busy may have missed it. */
+    /** Heals each active fault of the handle, retrying because a busy node may miss the request. */
     private void healAll(FaultHandle trouble) {
         while (!trouble.made().isEmpty()) {
             Cluster.ActiveFault fault = trouble.made().get(0);
@@ -487,14 +554,14 @@ public final class TestContext {
         }
     }
 
-    /** Ids of all that is in force because of this case. */
+    /** Returns the ids of all active faults that the current test case has injected. */
     Set<String> faults() {
         Set<String> ids = new LinkedHashSet<>();
         troubles.forEach(trouble -> trouble.made().forEach(fault -> ids.add(fault.id())));
         return ids;
     }
 
-    /** @return what is wrong; null if it was done */
+    /** Runs an action and returns its error message, or null if it succeeded. */
     private static String problem(Runnable deed) {
         try {
             deed.run();
@@ -510,20 +577,27 @@ public final class TestContext {
         expect(problem == null, what + " to succeed", problem);
     }
 
-    /** Whatever is broken because of this case is set right, as far as that is possible at once. */
+    /**
+     * Makes one best-effort attempt to heal the faults of the current test case and to restart the nodes that it
+     * killed.
+     */
     void repair() {
         healFaults();
-        dead.forEach(node -> problem(() -> cluster.start(List.of(node)))); // A conflict if it runs.
+        // Starting a node that is already running fails with a conflict, which is ignored.
+        dead.forEach(node -> problem(() -> cluster.start(List.of(node))));
     }
 
-    /** Who was busy the last time may have missed it. */
+    /**
+     * Sends a heal request for every active fault and ignores errors. It can be repeated, because a busy node may have
+     * missed the previous request.
+     */
     void healFaults() {
         troubles.forEach(trouble -> trouble.made().forEach(fault -> problem(fault::heal)));
     }
 
     // --- processes ---
 
-    /** @return when, by {@link #nowNs} */
+    /** Kills the given nodes and returns the time of the kill, measured by {@link #nowNs}. */
     public long kill(Collection<String> nodes) {
         long sinceNs = nowNs();
         dead.addAll(nodes);
@@ -532,7 +606,10 @@ public final class TestContext {
         return sinceNs;
     }
 
-    /** Starts them, and waits until they answer, for which no suite has a bound. */
+    /**
+     * Starts the given nodes and waits until they respond. The original test suites set no time limit for this, so the
+     * timeout is generous.
+     */
     public void start(Collection<String> nodes) {
         if (nodes.isEmpty()) {
             return;
@@ -545,7 +622,8 @@ public final class TestContext {
                 GroupFixture.list(nodes) + " to respond after the start",
                 "no response in " + Durations.text(lenient(START_MS)));
         dead.removeAll(nodes);
-        for (FaultHandle lossy : troubles) { // What is late or lost is so at the sender, and ends with its process.
+        for (FaultHandle lossy : troubles) {
+            // Delay and drop faults are held by the sending node and are lost when its process exits.
             if (nodes.stream().anyMatch(lossy.between()::contains)) {
                 healAll(lossy);
                 inject(lossy);
@@ -569,9 +647,12 @@ public final class TestContext {
         return Set.copyOf(dead);
     }
 
-    // --- the end of a case ---
+    // --- cleanup after a case ---
 
-    /** Ends the case's loads and clients. */
+    /**
+     * Stops the workloads of the current test case, waits for the shared client's requests in flight, and closes the
+     * clients that the case created.
+     */
     void stopLoads() {
         atEnd.forEach(Runnable::run);
         atEnd.clear();
@@ -580,7 +661,7 @@ public final class TestContext {
         clients.clear();
     }
 
-    /** All faults were healed and all nodes started by another. */
+    /** Clears the record of injected faults and killed nodes after the teardown has healed and restarted them. */
     void forget() {
         troubles.clear();
         dead.clear();

@@ -15,8 +15,9 @@ import kvctl.cli.verify.harness.Scenario;
 import kvctl.text.UserException;
 
 /**
- * All cases, and how they are called: by suite, by name, or by both as in {@code kvraft/Basic}; by a part of the course,
- * {@code 3A}; or as {@code go test} prints them there, {@code TestReElection3A}. In any case of letters.
+ * The registry of all test cases of {@code kvctl verify}. Cases can be selected by suite, by name, by both
+ * ({@code kvraft/Basic}), by lab part ({@code 3A}), or by the name that {@code go test} prints in the course
+ * ({@code TestReElection3A}). Matching is case-insensitive.
  */
 public final class Catalogue {
     private static final int NEAREST = 3;
@@ -38,9 +39,10 @@ public final class Catalogue {
     }
 
     /**
-     * The cases that these words mean, in the order of the words, each once. A name that two suites have means both.
+     * Returns the test cases that match the given selectors, in selector order and without duplicates. A name that
+     * occurs in two suites selects both cases.
      *
-     * @throws UserException (usage) if a word means none
+     * @throws UserException with the usage exit code if a selector matches no case
      */
     public static List<Scenario> find(List<String> words) {
         List<Scenario> all = all();
@@ -63,7 +65,10 @@ public final class Catalogue {
         return List.copyOf(found);
     }
 
-    /** The cases of a test's name there. The course has changed its numbers: one that fits no case of the name is ignored. */
+    /**
+     * Returns the cases that match a Go test name such as {@code TestReElection3A}. The course has renumbered its labs
+     * over the years, so a lab suffix that matches no case of that name is ignored.
+     */
     private static List<Scenario> ofCourse(String word, List<Scenario> all) {
         Matcher test = GO_TEST.matcher(word);
         if (!test.matches()) {
@@ -103,7 +108,7 @@ public final class Catalogue {
                 "kvctl verify --list");
     }
 
-    /** For completion. */
+    /** Supplies suite and case names for shell completion. */
     public static final class Names implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {

@@ -17,7 +17,8 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * Does cases one after the other. Whatever ends one, a closed output or a bug too, the cluster is set right behind it.
+ * Runs test cases in sequence and restores the cluster after each one, even if the case ends because of a closed output
+ * stream or a bug.
  */
 final class CatalogueRun {
     private final Shell shell;
@@ -30,7 +31,11 @@ final class CatalogueRun {
     private boolean hurried;
     private RuntimeException untidy;
 
-    /** @throws Failed if the cluster can't be used */
+    /**
+     * Creates a run and locks the cluster for it.
+     *
+     * @throws Failed if the cluster cannot be used
+     */
     CatalogueRun(Shell shell, TestContext lab, CaseLog journal, RunListener report, StopSignal stop) {
         this.shell = shell;
         this.lab = lab;
@@ -40,7 +45,9 @@ final class CatalogueRun {
         this.tidy = new Teardown(lab);
     }
 
-    /** Does them, until the user wants an end or the cluster can't be set right. */
+    /**
+     * Runs the given test cases until all are finished, the user interrupts the run, or the cluster cannot be restored.
+     */
     void run(List<Scenario> chosen, Requirements.Stage stage) {
         String[] left = {null};
         try {
@@ -98,7 +105,10 @@ final class CatalogueRun {
                 scenario, kind, journal.elapsedMs(), journal.figures(), journal.steps(), failure, reason);
     }
 
-    /** Keeps what it fails with: what ended the case matters more, and the sum is told all the same. */
+    /**
+     * Runs a teardown step and stores its exception instead of throwing it, so that it neither hides the failure of the
+     * test case nor suppresses the summary.
+     */
     private void tidyUp(Runnable tidying) {
         if (hurried) {
             return;
@@ -112,7 +122,11 @@ final class CatalogueRun {
         }
     }
 
-    /** How the command ends. @throws UserException if the cluster was not set right */
+    /**
+     * Returns the exit code of the command.
+     *
+     * @throws UserException if the cluster was not restored
+     */
     int code() {
         if (hurried || untidy != null) {
             throw new UserException(

@@ -18,6 +18,9 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
+/**
+ * Implements {@code kvctl demo}, which demonstrates the anomalies of weaker consistency levels on the running cluster.
+ */
 @Command(
         name = "demo",
         header = "Show on the running cluster what weaker consistency can cost.",
@@ -32,7 +35,7 @@ import picocli.CommandLine.Parameters;
             "    kvctl demo lost-write"
         })
 public final class DemoCommand implements Callable<Integer> {
-    /** A machine that does other things, too, is no reason to give up. */
+    /** The factor by which time limits are extended, so that a demo does not fail just because the machine is busy. */
     private static final double PATIENCE = 6;
 
     private final Shell shell;
@@ -45,7 +48,11 @@ public final class DemoCommand implements Callable<Integer> {
             description = "stale, lost-write or lease.")
     private String name;
 
-    /** @param subject opens the cluster */
+    /**
+     * Creates the {@code demo} command.
+     *
+     * @param clusterOpener opens the cluster on which the demo runs
+     */
     public DemoCommand(Shell shell, Supplier<SystemUnderTest> subject) {
         this.shell = shell;
         this.subject = subject;
@@ -104,7 +111,7 @@ public final class DemoCommand implements Callable<Integer> {
                 "kvctl demo");
     }
 
-    /** For completion. */
+    /** Supplies demo names for shell completion. */
     static final class Names implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {

@@ -12,8 +12,8 @@ import kvctl.cli.verify.harness.CaseOutcome;
 import kvctl.cli.verify.harness.Scenario;
 
 /**
- * A demo for people who watch: on a terminal each step as it is done. In a pipe, or if a format is asked for, it is one
- * row, and the steps go to standard error.
+ * Prints the progress and result of a demo. On a terminal, each step is printed as it happens. If the output is piped
+ * or a format is requested, the result is a single row and the steps go to standard error.
  */
 final class DemoReport implements RunListener, AutoCloseable {
     private final Shell shell;

@@ -27,17 +27,18 @@ import kvctl.protocol.Shards;
 import kvctl.text.Durations;
 
 /**
- * What less consistency costs, arranged on the running cluster. Each demo waits for what it needs and never for a time;
- * what a leader has to do before it gives up is tried again if it came too late.
+ * The demos of {@code kvctl demo}, each of which provokes an anomaly of a weaker consistency level on the running
+ * cluster. A demo waits for conditions and never for a fixed time. If a request must reach an isolated leader before it
+ * steps down but arrives too late, the demo tries again.
  */
 public final class Demos {
     private static final int TRIES = 10;
     private static final int KEYS = 200;
 
-    /** For a request to a node that may not be able to answer. */
+    /** The timeout of a request to a node that may be unable to respond. */
     private static final long SHORT_MS = 2_000;
 
-    /** For what is to succeed. */
+    /** The timeout of a request that is expected to succeed. */
     private static final long LONG_MS = 10_000;
 
     private static final String OLD = "Delhi";
@@ -48,9 +49,9 @@ public final class Demos {
     private final GroupFixture team;
 
     /**
-     * A demo.
+     * A demo of a consistency anomaly, with the explanation that follows it.
      *
-     * @param moral what it has shown
+     * @param conclusion the text that is printed after the demo has succeeded
      */
     public record Demo(Scenario scenario, String moral) {}
 
@@ -84,7 +85,7 @@ public final class Demos {
         this.team = team;
     }
 
-    /** Takes a key that nobody has, in a group that has a majority without one of its nodes. */
+    /** Sets up a demo by choosing an unused key in a group that keeps its majority when one node fails. */
     private static Demos begin(TestContext lab) {
         Configuration now = lab.controller().configuration(0);
         for (int i = 1; i < KEYS; i++) {
@@ -100,7 +101,7 @@ public final class Demos {
         throw new Skipped("needs a group of " + Requirements.LEAST + " nodes");
     }
 
-    // --- the demos ---
+    // --- demos ---
 
     private void stale() {
         String leader = team.leader();
@@ -109,7 +110,8 @@ public final class Demos {
                 .findFirst()
                 .orElse(team.without(leader).get(0));
         put(OLD);
-        KvClient somebody = lab.client(lab.lenient(SHORT_MS)); // The client that wrote it is never shown less.
+        // Use a separate client, because a client never reads a value older than its own writes.
+        KvClient somebody = lab.client(lab.lenient(SHORT_MS));
         Reads there = Reads.STALE.from(lab.id(follower));
         lab.until(() -> OLD.equals(text(ask(somebody, there))), lab.lenient(SHORT_MS));
         FaultHandle cut = team.isolate(List.of(follower), ": its group can't reach it, but clients can");
@@ -134,7 +136,7 @@ public final class Demos {
             again(cut, leader);
             put(OLD);
             leader = team.leader();
-            KvClient client = lab.clientAt(leader, lab.lenient(LONG_MS)); // It reaches nobody else then.
+            KvClient client = lab.clientAt(leader, lab.lenient(LONG_MS)); // The cut will also isolate this client.
             ask(client, Reads.LINEARIZABLE);
             client.setRequestTimeoutMs(SHORT_MS);
             CompletableFuture<Result> put = whenCut(
@@ -143,7 +145,8 @@ public final class Demos {
                     () -> client.with(Ack.LEADER).putAsync(TestContext.bytes(key), TestContext.bytes(NEW)));
             cut = team.isolate(List.of(leader), ": for a moment it still thinks that it leads");
             Result answer = lab.await(put.exceptionally(refused -> null), "put");
-            accepted = answer != null && answer.node().equals(leader) ? answer : null; // Another one led already.
+            // Retry if a new leader responded.
+            accepted = answer != null && answer.node().equals(leader) ? answer : null;
         }
         lab.expect(accepted != null, "an answer from a leader that is cut off", "none in " + TRIES + " tries");
         told("put " + key + " " + NEW + " --ack leader", accepted, "only on " + accepted.node());
@@ -186,9 +189,11 @@ public final class Demos {
         cut.heal();
     }
 
-    // --- what they have in common ---
+    // --- shared helpers ---
 
-    /** The last try came to nothing: all is set right before the next one. */
+    /**
+     * Heals the faults of the previous attempt, if there was one, and waits until every replica knows its leader again.
+     */
     private void again(FaultHandle cut, String leader) {
         if (cut != null) {
             lab.say("%s stepped down too early; trying again", leader);
@@ -198,8 +203,8 @@ public final class Demos {
     }
 
     /**
-     * Sends it as soon as the node knows that it is cut off. Who waits until the cut is proved may find that it leads
-     * no more.
+     * Sends a request as soon as the node reports an active fault. Waiting until the network cut is confirmed could
+     * take so long that the node has already stepped down as leader.
      */
     private static CompletableFuture<Result> whenCut(
             KvClient client, int nodeId, Supplier<CompletableFuture<Result>> request) {
@@ -220,7 +225,7 @@ public final class Demos {
         return lab.await(client.with(reads).getAsync(TestContext.bytes(key)), "get");
     }
 
-    /** A linearizable read, that must see this. */
+    /** Performs a linearizable read, logs it, and asserts that it returns the expected value. */
     private void read(Reads reads, String command, String expected, String remark) {
         Result result = ask(lab.client(), reads);
         told(command, result, remark);
@@ -236,7 +241,7 @@ public final class Demos {
         lab.say("%s  %s", padded(command, key, lab.nodes()), answer);
     }
 
-    /** As wide as the longest command that a demo shows. */
+    /** Pads a command to the width of the longest command that a demo prints, so that the responses line up. */
     static String padded(String command, String key, List<String> nodes) {
         String longest = "get " + key + " --read stale --from "
                 + nodes.stream().max(Comparator.comparingInt(String::length)).orElse("");

@@ -22,30 +22,36 @@ import kvctl.cli.verify.workload.CheckLoad;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 
-/** The replicated store's suite: one load under every mix of troubles, and some cases of their own. */
+/**
+ * The {@code kvraft} test suite of MIT 6.5840, for the replicated key-value store. Most cases run the same workload
+ * under different combinations of faults, and a few have their own implementation.
+ */
 public final class KvRaftCases {
     private static final long SPEED_MS = 33_300;
     private static final long CLIENT_MS = 10_000;
     private static final int RANDOM_KEYS = 15;
 
-    /** Fewer answers for each client prove nothing; on a slow machine a load goes on until it has them. */
+    /**
+     * The minimum average number of responses per client for a round to be meaningful. On a slow machine, the workload
+     * keeps running until it reaches this number.
+     */
     private static final int LEAST = 5;
 
     private static final long LEAST_MS = 60_000;
 
     private KvRaftCases() {}
 
-    /** What happens to the load of a case. */
+    /** A fault or variation under which the generic workload runs. */
     private enum With {
-        /** Messages are late and lost, also those of the clients. */
+        /** Messages are delayed and dropped, including those of the clients. */
         UNRELIABLE,
-        /** After each load all members are killed and started. */
+        /** All members of the group are killed and restarted after each round of the workload. */
         RESTART,
-        /** The members are parted by chance, again and again. */
+        /** The group is repeatedly split into random partitions. */
         PARTITION,
-        /** Recovery begins with a snapshot. */
+        /** The logs are compacted first, so that recovery starts from a snapshot. */
         SNAPSHOT,
-        /** All clients use all keys, with all operations. */
+        /** All clients perform all kinds of operations on a shared set of keys. */
         RANDOM_KEYS
     }
 
@@ -177,7 +183,7 @@ public final class KvRaftCases {
         load.check();
     }
 
-    /** Two parts by chance, for a little over a second each. */
+    /** Splits the group into two random partitions {@code count} times, for about a second each time. */
     private static void partitions(TestContext lab, GroupFixture team, int count) {
         lab.sleep(lab.pick(300, 1_000));
         for (int i = 0; i < count; i++) {
@@ -203,7 +209,7 @@ public final class KvRaftCases {
                         clients, RANDOM_KEYS, lab.random().nextLong(), 10, TestContext.text(team.key("r"))));
     }
 
-    // --- cases of their own ---
+    // --- cases with their own implementation ---
 
     private static void speed(TestContext lab) {
         GroupFixture team = lab.group(3);
