@@ -17,7 +17,10 @@ import kvctl.client.KvClient;
 import kvctl.client.RequestId;
 import kvctl.client.Result;
 
-/** Versioned puts, which are {@code cas} here. The suite's server is one process; here it is a group. */
+/**
+ * The {@code kvsrv} test suite of MIT 6.5840, for versioned puts, which correspond to {@code cas} in kvctl. The
+ * original suite tests a single server process, while these cases test a Raft group.
+ */
 public final class KvSrvCases {
     private static final int CLIENTS = 10;
     private static final int ATTEMPTS = 20;
@@ -116,7 +119,7 @@ public final class KvSrvCases {
         lab.say("%d puts, repeated %d times with the same request id: each was applied once", done, repeated[0]);
     }
 
-    /** A put whose outcome is unknown is sent again under its name until it is known. */
+    /** Sends a versioned put and retries it with the same request id until its outcome is known. */
     private static Result once(
             TestContext lab, KvClient client, byte[] key, long version, String value, int[] repeated) {
         RequestId id = null;

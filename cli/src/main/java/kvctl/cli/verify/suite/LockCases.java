@@ -15,15 +15,21 @@ import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 
-/** The course's lock on compare-and-set: never two holders, whatever the network does. */
+/**
+ * The {@code lock} test suite of MIT 6.5840. It checks that a lock built on compare-and-set never has two holders at
+ * once, even on an unreliable network.
+ */
 public final class LockCases {
     private static final byte[] FREE = TestContext.bytes("free");
     private static final long STEP_MS = 10;
 
-    /** Fewer prove nothing. */
+    /** The lock must be acquired more than this many times for the test to be meaningful. */
     private static final int LEAST = 2;
 
-    /** A holder whose release was lost must come to its end. */
+    /**
+     * The timeout for clients to make progress or finish. It is long enough for a lock holder to retry a release
+     * request that was lost.
+     */
     private static final long END_MS = 30_000;
 
     private final TestContext lab;
@@ -86,7 +92,7 @@ public final class LockCases {
         lab.say("taken %d times, never by two clients at once", times.get());
     }
 
-    /** A client that takes the lock, holds it, gives it back, and begins again. */
+    /** A client that repeatedly acquires the lock, holds it briefly and releases it. */
     private final class Holder {
         private final KvClient client;
         private final byte[] name;
@@ -104,7 +110,7 @@ public final class LockCases {
             }
             client.getAsync(lock).whenComplete((result, thrown) -> {
                 if (thrown == null && result.value() != null && Arrays.equals(result.value(), name)) {
-                    hold(result.version()); // An attempt whose answer was lost has taken it.
+                    hold(result.version()); // An earlier attempt acquired the lock, but its response was lost.
                 } else if (thrown == null && (result.value() == null || Arrays.equals(result.value(), FREE))) {
                     client.casAsync(lock, result.version(), name).whenComplete(this::asked);
                 } else {

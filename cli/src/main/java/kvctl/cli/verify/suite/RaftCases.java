@@ -20,11 +20,15 @@ import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.Result;
 
 /**
- * The Raft suite: elections, agreement, persistence; snapshots are in {@link RaftSnapshotCases}. What it asks of one
- * server is asked beside that node.
+ * The {@code raft} test suite of MIT 6.5840, which covers elections, log agreement and persistence. The snapshot cases
+ * are in {@link RaftSnapshotCases}. Where the original suite calls a specific server, these cases use a client that is
+ * co-located with that node.
  */
 public final class RaftCases {
-    /** So long a minority is watched: it must not do anything. */
+    /**
+     * The default time for which a case observes the group to check that nothing happens, for example that a minority
+     * neither elects a leader nor commits.
+     */
     private static final int QUIET_MS = 1_000;
 
     private static final int SUITE_QUIET_MS = 2_000;
@@ -173,7 +177,8 @@ public final class RaftCases {
         lab.sleep(quiet);
         long later = team.term(team.leader());
         lab.count("term", later);
-        lab.count("term changes", later - term); // The suite only warns, too.
+        // The original suite also does not fail on a term change; it only warns.
+        lab.count("term changes", later - term);
     }
 
     private static void reElection(TestContext lab) {
@@ -315,7 +320,10 @@ public final class RaftCases {
         team.agree(team.size());
     }
 
-    /** A leader without a majority takes writes into its log, and not further. */
+    /**
+     * Sends writes to a leader that has no majority, and asserts that it appends them to its log but does not commit
+     * them.
+     */
     private static void lost(TestContext lab, GroupFixture team, String leader, int entries, long ms) {
         long before = team.lastIndex(leader);
         team.nothing(List.of(leader), entries, ms, SUBMIT_MS);
@@ -323,7 +331,10 @@ public final class RaftCases {
         lab.expect(taken >= entries, entries + " more entries in the log of " + leader, "" + taken);
     }
 
-    /** Three sides in turn: the first leader's, the majority's, and one that joins some of both. */
+    /**
+     * Checks that diverged logs are repaired quickly. Writes go to three partitions in turn: the minority of the first
+     * leader, the remaining majority, and a new majority with nodes from both.
+     */
     private static void backup(TestContext lab) {
         GroupFixture team = lab.group(5);
         int entries = 50;

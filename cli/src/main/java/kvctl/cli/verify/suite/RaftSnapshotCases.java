@@ -15,8 +15,8 @@ import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.Result;
 
 /**
- * The part of the Raft suite in which logs are cut. Its log is full after ten entries, a cluster's when its topology
- * says so.
+ * The log compaction and snapshot cases of the {@code raft} test suite. The original suite takes a snapshot every ten
+ * entries, while a kvctl cluster uses the threshold in its topology.
  */
 final class RaftSnapshotCases {
     private static final int KEYS = 10;
@@ -66,7 +66,10 @@ final class RaftSnapshotCases {
         return Scenario.real(Suite.RAFT, name, needs, what, body);
     }
 
-    /** A member is there, cut off or dead while the others write until they have cut their logs behind it. */
+    /**
+     * Writes to the group until its logs are compacted while one member stays connected, is cut off, or is killed. Then
+     * checks that this member has a snapshot and serves the correct values.
+     */
     private static void install(TestContext lab, boolean cut, boolean crash, boolean unreliable) {
         GroupFixture team = lab.group(3);
         for (int round = 0; round < lab.pick(1, 3); round++) {
@@ -98,7 +101,10 @@ final class RaftSnapshotCases {
         }
     }
 
-    /** Into half of the keys, or from the first on into all. */
+    /**
+     * Writes the test keys with indexes from {@code firstKey} on. Callers pass 0 to write all keys, or half the key
+     * count to overwrite the second half.
+     */
     private static void write(TestContext lab, GroupFixture team, String value, int from) {
         List<CompletableFuture<Result>> puts = IntStream.range(from, KEYS)
                 .mapToObj(i -> lab.client().putAsync(team.key("known-" + i), TestContext.bytes(value + "-" + i)))
@@ -106,10 +112,13 @@ final class RaftSnapshotCases {
         lab.awaitAll(puts, "puts");
     }
 
-    /** What the member serves when it leads: the first value in one half of the keys, the other in the other. */
+    /**
+     * Makes the given member the leader and checks the values that it serves: {@code firstHalfValue} for the first half
+     * of the test keys, and {@code secondHalfValue} for the rest.
+     */
     private static void read(TestContext lab, GroupFixture team, String node, String first, String other) {
         long term;
-        do { // Somebody else may have led meanwhile.
+        do { // Repeat if the term has changed, because another leader may have served the reads.
             team.lead(node);
             term = team.term(node);
             for (int i = 0; i < KEYS; i++) {
@@ -157,7 +166,7 @@ final class RaftSnapshotCases {
         lab.say("all %d appends survived two restarts, whichever node leads", expected.length());
     }
 
-    /** Recovery begins with a snapshot. */
+    /** Forces every member to take a snapshot, so that a later recovery starts from one. */
     static void ensureSnapshots(GroupFixture team) {
         team.cutLogs(team.nodes(), 1);
     }

@@ -17,7 +17,10 @@ import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 
-/** The replicated state machine's suite. Its counter is the length of a value here. */
+/**
+ * The {@code rsm} test suite of MIT 6.5840, for the replicated state machine. Most cases model the original suite's
+ * counter as the length of a value, and increment it by appending one character.
+ */
 public final class RsmCases {
     private static final int MANY = 100;
     private static final long PARTITION_MS = 1_000;
@@ -136,7 +139,8 @@ public final class RsmCases {
         lab.expect(left == 0, "all commands to end soon after the cut is healed", left + " of " + MANY + " have not");
         long ms = lab.msSince(fromNs);
         lab.say("all %d ended %d ms later, %d of them succeeded", MANY, ms, TestContext.done(hundred));
-        // In the suite they end at the server, here a client finds the leader, too.
+        // The original suite measures this at the server. Here the time also includes the client's search for the new
+        // leader.
         lab.within("end", ms, lab.bound(PARTITION_MS));
         team.agree(team.size());
     }

@@ -23,8 +23,9 @@ import kvctl.protocol.Configuration;
 import kvctl.protocol.ShardMap;
 
 /**
- * The shard controller's suite, with the groups that are there and some that join. Unlike in the suite shards really
- * move after each change, and the next one waits until they have.
+ * The {@code shardctrler} test suite of MIT 6.5840, for the shard controller. The cases use the cluster's existing
+ * groups and add more. Unlike in the original suite, shards actually migrate after each configuration change, and the
+ * next change waits for the migrations to finish.
  */
 public final class ShardControllerCases {
     private static final long NEW_LEADER_MS = 3_000;
@@ -90,7 +91,7 @@ public final class ShardControllerCases {
         return TestContext.GROUP + word;
     }
 
-    /** On three nodes in a row, others for each word. */
+    /** Defines a new group on three consecutive nodes, which are chosen by the hash of the group's name suffix. */
     private Change.NewGroup group(String word) {
         List<String> nodes = lab.nodes();
         int first = Math.floorMod(word.hashCode(), nodes.size());
@@ -134,7 +135,10 @@ public final class ShardControllerCases {
                 .toList();
     }
 
-    /** Exactly these groups, no shard elsewhere, and shares that differ by one at most. */
+    /**
+     * Asserts that the configuration contains exactly the expected groups, that every shard belongs to one of them, and
+     * that their shard counts differ by at most one.
+     */
     private void check(Configuration made) {
         Set<String> names = new TreeSet<>();
         made.groups().forEach(group -> names.add(group.name()));
@@ -143,13 +147,13 @@ public final class ShardControllerCases {
         int sum = shares.stream().mapToInt(each -> each).sum();
         lab.promise(sum == made.shardGroups().length, "every shard in an existing group", sum + " of them");
         int apart = Collections.max(shares) - Collections.min(shares);
-        if (equalWeights) { // Groups with other weights have other shares.
+        if (equalWeights) { // Shard counts are only expected to be even if all groups have the same weight.
             lab.count("most shares apart", apart);
             lab.expect(apart <= 1, "groups whose numbers of shards differ by one at most", shares.toString());
         }
     }
 
-    /** Between groups that are in both, nothing moves. */
+    /** Asserts that the latest change moved no shard between groups that exist both before and after it. */
     private void onlyTo(Configuration after) {
         Configuration before = seen.get(seen.size() - 2);
         for (Configuration.Move move : before.movesTo(after)) {
@@ -210,7 +214,7 @@ public final class ShardControllerCases {
         seen.add(lab.controller().configuration(0));
     }
 
-    /** Each joins two groups and takes the first of them away. */
+    /** Runs several administrator clients concurrently. Each one adds two groups and then removes the first of them. */
     private void administrators() {
         long before = lab.controller().configuration(0).number();
         int many = lab.pick(2, 10);
@@ -241,7 +245,10 @@ public final class ShardControllerCases {
         leave(IntStream.range(0, many).mapToObj(i -> "x" + i).toArray(String[]::new));
     }
 
-    /** Who comes at the wrong moment tries again. */
+    /**
+     * Applies a list of configuration changes in order, asynchronously. A change that fails, for example because
+     * another one is in progress, is retried.
+     */
     private void administrate(KvClient client, List<Change> todo, CompletableFuture<Void> end) {
         if (todo.isEmpty() || end.isDone()) {
             end.complete(null);
