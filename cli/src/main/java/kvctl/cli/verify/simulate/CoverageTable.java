@@ -15,8 +15,9 @@ import kvctl.node.sim.Coverage.Operation;
 import kvctl.sim.Fault;
 
 /**
- * What was under way while what was in force, over all seeds of a run of {@code simulate}. Stateless but for what it
- * shows.
+ * Renders the fault coverage of a {@code kvctl simulate} run: for each pair of an operation and a fault, the number of
+ * seeds in which the operation was in progress while the fault was active. This class has no state other than the
+ * coverage that it displays.
  */
 final class CoverageTable {
     private static final int NAMED_MAX = 6;
@@ -31,12 +32,12 @@ final class CoverageTable {
         this.coverage = coverage;
     }
 
-    /** {@code pairs covered: 350 of 352}. */
+    /** Returns a one-line summary, for example {@code operations × faults seen together: 350 of 352}. */
     String summary() {
         return "operations × faults seen together: " + coverage.covered() + " of " + Coverage.pairs();
     }
 
-    /** One row per pair. */
+    /** Writes one output row for each pair of an operation and a fault. */
     void rows(Shell shell) {
         try (Rows rows = shell.rows(
                 "simulate-coverage", Column.text("operation"), Column.text("fault"), Column.number("seeds"))) {
@@ -48,7 +49,7 @@ final class CoverageTable {
         }
     }
 
-    /** An array of the pairs. */
+    /** Writes a JSON array with one object for each pair of an operation and a fault. */
     void json(Json json) {
         json.open('[');
         for (Operation operation : Operation.values()) {
@@ -62,8 +63,8 @@ final class CoverageTable {
     }
 
     /**
-     * For people: faults below each other, operations beside each other, in two parts so that a terminal is wide
-     * enough.
+     * Prints the coverage as a matrix with a row per fault and a column per operation. The columns are split into two
+     * tables so that they fit the width of a terminal.
      */
     void matrix(Console console) {
         console.line("");
@@ -109,7 +110,10 @@ final class CoverageTable {
         return seeds == 0 ? "-" : percent == 0 ? "<1" : Long.toString(percent);
     }
 
-    /** The pairs that have not met, if they are few. */
+    /**
+     * Returns a suffix for the summary that lists the operation and fault pairs that never occurred together, or an
+     * empty string if there are none or too many to list.
+     */
     private String never() {
         List<String> names = new ArrayList<>();
         for (Operation operation : Operation.values()) {

@@ -2,7 +2,10 @@ package kvctl.cli.verify.simulate;
 
 import kvctl.cli.core.shell.Shell;
 
-/** A line on standard error that tells people each second how far it is; a terminal shows the newest one only. */
+/**
+ * Shows a progress line on standard error, at most once per second and only on a terminal. Each update overwrites the
+ * previous one if the terminal supports it.
+ */
 final class Progress {
     private static final long TELL_NS = 1_000_000_000;
 
@@ -25,7 +28,7 @@ final class Progress {
         }
     }
 
-    /** Something that stays. */
+    /** Prints a message that later progress updates do not overwrite. */
     void say(String text) {
         shell.note(text);
         drawn = false;

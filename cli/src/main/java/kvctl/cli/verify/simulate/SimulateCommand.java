@@ -16,6 +16,10 @@ import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
+/**
+ * Implements {@code kvctl simulate}, which runs the deterministic cluster simulator for a range of seeds and can trace
+ * or shrink a failing seed.
+ */
 @Command(
         name = "simulate",
         header = "Simulate whole clusters with random faults, and check them after every event.",
@@ -42,7 +46,7 @@ public final class SimulateCommand implements Callable<Integer> {
     private static final Pattern RANGE = Pattern.compile("([0-9]{1,12})(?:\\.\\.([0-9]{1,12}))?");
     private static final Pattern NUMBERS = Pattern.compile("[0-9]{1,6}(,[0-9]{1,6}){0,9999}");
 
-    /** To shrink one seed. */
+    /** The maximum number of simulation runs that are spent on shrinking the fault schedule of a failing seed. */
     private static final int RUNS_MAX = 500;
 
     private final Shell shell;

@@ -12,11 +12,14 @@ import kvctl.node.sim.ScheduleShrinker;
 import kvctl.sim.FaultSchedule;
 import kvctl.sim.Outcome;
 
-/** What came of all seeds so far, and how it is told. */
+/** Accumulates the outcomes of all simulated seeds and writes them in the selected output format. */
 final class SimulateResult {
     final Coverage coverage = new Coverage();
 
-    /** Of the first seed that failed; null if none did, or nobody asked for it. */
+    /**
+     * The minimized fault schedule of the first failing seed, or null if no seed failed or {@code --shrink} was not
+     * given.
+     */
     ScheduleShrinker shortest;
 
     private long seeds;
@@ -39,7 +42,7 @@ final class SimulateResult {
         return failed;
     }
 
-    /** How far it is, in one line. */
+    /** Returns a one-line progress report. */
     String progress(long ofSeeds) {
         return String.format(
                 Locale.ROOT,
@@ -51,7 +54,11 @@ final class SimulateResult {
                 new CoverageTable(coverage).summary());
     }
 
-    /** @param pairs the result is to be the coverage, pair by pair */
+    /**
+     * Writes the result of the simulation in the selected output format.
+     *
+     * @param showCoverage whether to show the coverage of each pair of an operation and a fault
+     */
     void write(Shell shell, long realMs, boolean pairs) {
         boolean table = shell.writesTable();
         CoverageTable covered = new CoverageTable(coverage);

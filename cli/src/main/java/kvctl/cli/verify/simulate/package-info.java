@@ -1,5 +1,5 @@
 /**
- * {@code kvctl simulate}: whole clusters on virtual time, with every fault that the simulator knows, one seed after the
- * other.
+ * Implements {@code kvctl simulate}, which runs deterministic simulations of whole clusters on virtual time, one seed
+ * after another, with every fault that the simulator supports.
  */
 package kvctl.cli.verify.simulate;

@@ -25,14 +25,18 @@ import kvctl.client.Result;
 import kvctl.protocol.ShardStatus;
 
 /**
- * The sharded store's suite. Its three groups join the cluster beside the groups that are there, and their keys are in
- * shards that they own at first; a group that leaves may hand them to any other one.
+ * The {@code shardkv} test suite of MIT 6.5840, for the sharded key-value store. The suite's three groups join the
+ * cluster alongside its existing groups. Test keys are placed in shards that these groups own initially, but the shards
+ * of a leaving group may migrate to any other group.
  */
 public final class ShardKvCases {
     private static final long GET_MS = 60_000;
     private static final int KEYS = 10;
 
-    /** The suite sleeps so long before it kills who left. */
+    /**
+     * The time limit for a leaving group to hand over its shards. The original suite sleeps this long before it kills
+     * the group.
+     */
     private static final long LEFT_MS = 1_000;
 
     private final TestContext lab;
@@ -136,7 +140,10 @@ public final class ShardKvCases {
         return Scenario.real(Suite.SHARDKV, name, needs, what, body);
     }
 
-    /** With groups that can be killed without an end of others. */
+    /**
+     * Creates a test case that uses groups without common nodes, so that one group can be killed without taking down
+     * the others.
+     */
     private static Scenario apart(String name, Requirements needs, String what, Consumer<ShardKvCases> body) {
         return real(name, needs, what, lab -> body.accept(new ShardKvCases(lab, ShardKvFixture.apart(lab))));
     }
@@ -147,7 +154,8 @@ public final class ShardKvCases {
         trio.put(trio.shards(1), KEYS / 2, 20);
         trio.check();
         trio.kill(1);
-        KvClient patient = lab.client(lab.lenient(3 * GET_MS)); // Some wait for a start.
+        // Some of these reads must wait for the killed group to restart.
+        KvClient patient = lab.client(lab.lenient(3 * GET_MS));
         List<CompletableFuture<Result>> gets = trio.keys().stream()
                 .map(key -> patient.getAsync(TestContext.bytes(key)))
                 .toList();
@@ -164,7 +172,12 @@ public final class ShardKvCases {
         trio.check();
     }
 
-    /** @param mostMs for the last shards of the group that leaves, behind the last request; 0: no bound */
+    /**
+     * Checks that no key is lost when a group leaves and is then killed.
+     *
+     * @param limitMs the time allowed after the last request for the leaving group's remaining shards to migrate, or 0
+     *     for no limit
+     */
     private void joinLeave(long mostMs) {
         trio.join(0);
         trio.put(trio.shards(0), KEYS, 5);
@@ -323,7 +336,10 @@ public final class ShardKvCases {
         trio.check();
     }
 
-    /** Bytes of these shards with their owners, and with others, on all nodes. */
+    /**
+     * Sums the sizes of the given shards over all nodes. Stores the bytes held by the owning groups in
+     * {@code bytes[0]}, and the bytes held by other groups in {@code bytes[1]}.
+     */
     private void count(int[] shards, long[] bytes) {
         int[] owners = lab.controller().configuration(0).shardGroups();
         bytes[0] = 0;
@@ -380,7 +396,8 @@ public final class ShardKvCases {
                 },
                 lab.lenient(10_000));
         lab.expect(came, "the shards of a running group to arrive although another group is down", "some have not");
-        lab.took("arrived", lab.msSince(fromNs)); // The suite gives them a second, with fewer and on one machine.
+        // Not a limit: the original suite allows one second, but with fewer shards and on one machine.
+        lab.took("arrived", lab.msSince(fromNs));
         lab.say("%d shards arrived from the running group in %d ms", coming.size(), lab.msSince(fromNs));
         trio.checkAndAppend();
         trio.start(0);

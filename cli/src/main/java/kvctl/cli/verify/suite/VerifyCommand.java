@@ -26,6 +26,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/** Implements {@code kvctl verify}, which runs the test cases of the MIT 6.5840 suites against the running cluster. */
 @Command(
         name = "verify",
         header = "Run the cases of the MIT 6.5840 test suites against the running cluster.",
@@ -46,7 +47,10 @@ import picocli.CommandLine.Parameters;
 public final class VerifyCommand implements Callable<Integer> {
     private static final int SEEDS = 1_000_000;
 
-    /** Most time for what still settles, such as an election. */
+    /**
+     * The maximum time to wait for transient activity, such as an election, to finish before the cluster is considered
+     * unhealthy.
+     */
     private static final long SOUND_MS = 10_000;
 
     private static final long STEP_MS = 50;
@@ -78,7 +82,11 @@ public final class VerifyCommand implements Callable<Integer> {
             description = "Multiply all time limits, for example by 3 on a slow machine (default: 1).")
     private double patience;
 
-    /** @param subject opens the cluster */
+    /**
+     * Creates the {@code verify} command.
+     *
+     * @param clusterOpener opens the cluster under test
+     */
     public VerifyCommand(Shell shell, Supplier<SystemUnderTest> subject) {
         this.shell = shell;
         this.subject = subject;
@@ -124,7 +132,7 @@ public final class VerifyCommand implements Callable<Integer> {
         }
     }
 
-    /** Takes the cluster. */
+    /** Locks the cluster and creates a run, converting a failure into an error for the user. */
     static CatalogueRun begun(Shell shell, TestContext lab, CaseLog journal, RunListener report, StopSignal stop) {
         try {
             return new CatalogueRun(shell, lab, journal, report, stop);
@@ -141,9 +149,12 @@ public final class VerifyCommand implements Callable<Integer> {
                 + String.join(", ", groups) + "), seed " + seed;
     }
 
-    // --- what there is ---
+    // --- preconditions ---
 
-    /** What is broken already can't be told from what a case breaks, and could not be left as it was. */
+    /**
+     * Rejects a cluster that is unhealthy or has active faults. Existing problems could not be distinguished from those
+     * that a test case causes, and the teardown could not restore the original state.
+     */
     static void requireSound(Shell shell, String who) {
         Connection connection = shell.connection();
         ClusterView view =
@@ -163,7 +174,10 @@ public final class VerifyCommand implements Callable<Integer> {
         }
     }
 
-    /** A group of ours would be taken for one that joins. */
+    /**
+     * Rejects a cluster that already has a group with the test name prefix, because that group would be mistaken for
+     * one that a test case added.
+     */
     private static void requireNames(ShardMap map) {
         for (ShardMap.Group group : map.dataGroups()) {
             if (group.name().startsWith(TestContext.GROUP)) {
@@ -186,7 +200,7 @@ public final class VerifyCommand implements Callable<Integer> {
                         .heal();
                 powers.add(Requirements.Power.FAULTS);
             } catch (UserException e) {
-                // They obey none.
+                // The nodes do not accept fault injection.
             }
         }
         if (cluster.isHere()) {

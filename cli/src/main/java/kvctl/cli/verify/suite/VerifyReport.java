@@ -19,11 +19,14 @@ import kvctl.cli.verify.harness.Scenario;
 import kvctl.text.Durations;
 
 /**
- * Tells what is done and what came of it. On a terminal the result is a text: each step as it is done, and a line for
- * each case. In a pipe, or if a format is asked for, it is rows, and the steps go to standard error.
+ * Prints the progress and results of {@code kvctl verify}. On a terminal, it prints each step as it happens and one
+ * result line per test case. If the output is piped or a format is requested, the results are rows and the steps go to
+ * standard error.
  */
 public final class VerifyReport implements RunListener, AutoCloseable {
-    /** Longer names have a line of their own. */
+    /**
+     * The maximum width of the name column in the list of test cases. A longer name is printed on a line of its own.
+     */
     private static final int NAME_MOST = 28;
 
     private final Shell shell;
@@ -136,7 +139,10 @@ public final class VerifyReport implements RunListener, AutoCloseable {
         return outcomes.stream().filter(outcome -> outcome.kind() == kind).count();
     }
 
-    /** How many of each, why some were skipped, and what shows a failure again. */
+    /**
+     * Prints the number of passed, failed and skipped cases, the reasons for skipping, and the command that reruns the
+     * failed cases.
+     */
     void sum(long seed) {
         if (rows == null && !shell.settings().quiet()) {
             line("");
@@ -179,7 +185,10 @@ public final class VerifyReport implements RunListener, AutoCloseable {
         }
     }
 
-    /** The catalogue: for people a text, since the longest names leave a table no room; else rows. */
+    /**
+     * Prints the list of test cases. A terminal gets free-form text, because the longest names would make a table too
+     * wide, and any other output gets rows.
+     */
     static void list(Shell shell, List<Scenario> scenarios) {
         if (shell.settings().format() == Format.AUTO && shell.console().outIsTty()) {
             lines(scenarios, shell.console().columns()).forEach(shell.console()::line);
@@ -201,7 +210,10 @@ public final class VerifyReport implements RunListener, AutoCloseable {
         }
     }
 
-    /** By suite and part, each case with what it does beside its name, or below it where that has no room. */
+    /**
+     * Formats the list of test cases, grouped by suite and lab part. Each description follows the case name, or is
+     * printed on the next line if it does not fit.
+     */
     public static List<String> lines(List<Scenario> scenarios, int columns) {
         Map<String, List<Scenario>> sections = new LinkedHashMap<>();
         for (Scenario each : scenarios) {

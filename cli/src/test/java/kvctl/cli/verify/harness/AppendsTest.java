@@ -7,7 +7,8 @@ import kvctl.cli.verify.harness.Appends.Seen;
 import org.junit.jupiter.api.Test;
 
 /**
- * What must be in a key after appends that were acknowledged, failed, or have no known outcome, and what reads may see.
+ * Tests the linearizability check of the append workload: what a key must contain after acknowledged, failed and
+ * indeterminate appends, and which values reads may return.
  */
 final class AppendsTest {
     private static Seen append(long from, long to, String element) {

@@ -14,7 +14,10 @@ import kvctl.sim.FaultSchedule;
 import kvctl.sim.Outcome;
 import org.junit.jupiter.api.Test;
 
-/** Checks the JSON fields that {@code simulate --shrink} writes only if a seed fails, which no seed of a correct build does. */
+/**
+ * Checks the JSON fields that {@code simulate --shrink} writes only for a failing seed. The failure is constructed by
+ * hand, because no seed fails in a correct build.
+ */
 final class ReleasedShrinkOutputTest {
     @Test
     void shrunkFailureKeepsItsFields() throws IOException {

@@ -18,9 +18,12 @@ import kvctl.cli.verify.harness.Suite;
 import kvctl.text.UserException;
 import org.junit.jupiter.api.Test;
 
-/** What the catalogue holds, how its cases are called, and what they need. */
+/**
+ * Tests which cases the catalogue of {@code kvctl verify} contains, how they are selected, and what they require of the
+ * cluster.
+ */
 final class CatalogueTest {
-    /** The tests of the course, as they are called there without the word Test and the number of the lab. */
+    /** The names of the MIT 6.5840 tests in each suite, without the {@code Test} prefix and the lab suffix. */
     private static final Map<Suite, String> COURSE = Map.of(
             Suite.RAFT, """
             InitialElection ReElection ManyElections BasicAgree RPCBytes FollowerFailure LeaderFailure FailAgree FailNoAgree

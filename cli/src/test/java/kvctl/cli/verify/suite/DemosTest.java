@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
+/** Tests the alignment of the output of {@code kvctl demo}. */
 final class DemosTest {
     @Test
     void answersStandBelowEachOtherWhateverTheNodesAreCalled() {

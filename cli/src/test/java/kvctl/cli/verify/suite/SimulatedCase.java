@@ -9,30 +9,38 @@ import kvctl.cli.verify.harness.Teardown;
 import kvctl.cli.verify.harness.TestContext;
 import kvctl.cluster.SimulatedCluster;
 
-/** Does one case of the catalogue to a simulated cluster of its own. */
+/** Runs one test case of {@code kvctl verify} on a fresh simulated cluster. */
 public final class SimulatedCase {
-    /** Three groups of three, and the controller and g1 beside them. */
+    /**
+     * The cluster size for cases that migrate shards: nine nodes for three test groups, plus three for the controller
+     * and the initial group g1.
+     */
     private static final int NODES_FOR_MOVES = 12;
 
     private SimulatedCase() {}
 
-    /** @param fullName suite and name */
+    /** Returns whether the catalogue has a runnable case with the given name, in the form {@code suite/name}. */
     public static boolean isThere(String fullName) {
         return Catalogue.all().stream()
                 .anyMatch(each -> each.isReal() && each.fullName().equals(fullName));
     }
 
     /**
-     * Runs it.
+     * Runs the named test case with the given seed.
      *
-     * @param name as in {@link Catalogue#find}, of one case
-     * @return what happened, for who compares two runs
+     * @param name a selector for a single case, as accepted by {@link Catalogue#find}
+     * @return a hash of the simulation's events, for comparing two runs
      */
     public static long run(String name, long seed) {
         return run(Catalogue.find(List.of(name)).get(0), seed);
     }
 
-    /** @throws Failed if the case finds something, and {@code RuleViolation} if the simulator does */
+    /**
+     * Runs a test case with the given seed and returns a hash of the simulation's events. The simulator throws
+     * {@code RuleViolation} if one of its own invariants is violated.
+     *
+     * @throws Failed if an assertion of the case fails
+     */
     static long run(Scenario scenario, long seed) {
         int servers = scenario.needs().servers();
         boolean moves = scenario.needs().powers().contains(Requirements.Power.MOVES);

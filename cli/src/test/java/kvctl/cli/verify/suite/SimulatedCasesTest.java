@@ -21,8 +21,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * The cases that {@code kvctl verify} does to running nodes, on virtual time. -Dkvctl.case=WORD takes those that the word
- * means there, -Dkvctl.seeds=N the first N seeds, -Dkvctl.seed=N only that one.
+ * Runs the test cases of {@code kvctl verify} on simulated clusters with virtual time. {@code -Dkvctl.case=SELECTOR}
+ * selects cases in the same way as the command does, {@code -Dkvctl.seeds=N} runs the first N seeds, and
+ * {@code -Dkvctl.seed=N} runs only seed N.
  */
 final class SimulatedCasesTest {
     private static final SeedRange SEEDS = SeedRange.asked(System.getProperties(), 3);
@@ -44,7 +45,7 @@ final class SimulatedCasesTest {
         assertThat(SimulatedCase.run("UnreliableChurn", 8)).isNotEqualTo(hash);
     }
 
-    /** Bugs of mutants.txt, and a case that breaks on them. */
+    /** Injects bugs from {@code mutants.txt} and checks that the test case paired with each bug detects it. */
     @Tag("long")
     @ParameterizedTest
     @CsvSource({
