@@ -156,8 +156,7 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
             String message = error.getMessage();
             // Strip the prefix that picocli adds to the converter's message, such as "Invalid value for option
             // '--timeout'".
-            int own =
-                    message.indexOf(": '");
+            int own = message.indexOf(": '");
             String text = own < 0 ? message : message.substring(own + 2);
             int hint = text.indexOf(" hint: ");
             return hint < 0

@@ -168,7 +168,9 @@ final class CommandsTest extends AtFakeNode {
     @Test
     void noLeaderIsFiveAndNothingIsApplied() {
         node.mood(FakeNode.Mood.LEADERLESS);
-        Awaitility.await() // Repeat until the exit code is 5. The client keeps retrying, and if an attempt is in flight at the timeout, the outcome is unknown instead.
+        Awaitility
+                .await() // Repeat until the exit code is 5. The client keeps retrying, and if an attempt is in flight
+                         // at the timeout, the outcome is unknown instead.
                 .untilAsserted(() -> assertThat(kv.runConnected("put a 1 --timeout 1s -o json"))
                         .isEqualTo(5));
         assertThat(kv.err())
@@ -442,8 +444,7 @@ final class CommandsTest extends AtFakeNode {
             // failed.
             spec.args()
                     .forEach(each -> assertThat(each.description())
-                            .allSatisfy(
-                                    text -> assertThat(text).doesNotContain("%%", "%n")));
+                            .allSatisfy(text -> assertThat(text).doesNotContain("%%", "%n")));
         }
         assertThat(texts).isGreaterThan(150);
     }

@@ -37,8 +37,7 @@ final class DamageIT {
         kvctl.run("put", "city", "Delhi").succeeds();
         // Write a large value, because a node whose log is still short would recover by itself from the write-ahead
         // log.
-        Path large = Files.write(
-                home.resolve("large"), new byte[1 << 20]);
+        Path large = Files.write(home.resolve("large"), new byte[1 << 20]);
         kvctl.run("put", "large", "--from-file", large.toString()).succeeds();
         Path data = kvctl.cluster("demo").dataDir("n3");
         kvctl.awaitApplied("demo", "n3");

@@ -73,8 +73,7 @@ final class MessagesPageIT {
         assumeTrue(Chromium.isInstalled(), Chromium.MISSING);
         Path profile = Files.createDirectories(temp.resolve("profile"));
         // Start the browser in parallel, because it takes as long to start as the cluster.
-        browser = new FutureTask<>(
-                () -> LivePage.open(profile, "about:blank"));
+        browser = new FutureTask<>(() -> LivePage.open(profile, "about:blank"));
         new Thread(browser).start();
         kvctl = new Kvctl(temp.resolve("home"));
         Path program = Files.writeString(temp.resolve("gossip.py"), PROGRAM);

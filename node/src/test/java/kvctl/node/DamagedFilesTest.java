@@ -214,8 +214,7 @@ class DamagedFilesTest {
      */
     private static boolean isHelpful(Throwable e, String file) {
         // The dot in the pattern does not match a line feed, so the message must be a single line.
-        return e.getMessage().contains(file)
-                && e.getMessage().matches(".*'kvctl (cluster repair|node replace) n3'.*");
+        return e.getMessage().contains(file) && e.getMessage().matches(".*'kvctl (cluster repair|node replace) n3'.*");
     }
 
     @Tag("long")
@@ -293,7 +292,8 @@ class DamagedFilesTest {
         try (RawClient asking = RawClient.to(cluster.node(3))) {
             for (Map.Entry<String, byte[]> each : values.entrySet()) {
                 Request read = new Request.ReadAs(new Request.Get(bytes(each.getKey())), HERE);
-                Response answer = await().atMost(Duration.ofSeconds(30)) // On a busy machine, a leader election may be in progress.
+                Response answer = await().atMost(
+                                Duration.ofSeconds(30)) // On a busy machine, a leader election may be in progress.
                         .until(() -> asking.call(read), found -> !isTooOld(found));
                 assertThat(answer).as("%s after %s", each.getKey(), files[0]).isInstanceOf(Response.Value.class);
                 assertThat(((Response.Value) answer).value()).isEqualTo(each.getValue());

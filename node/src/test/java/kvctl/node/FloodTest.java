@@ -235,10 +235,9 @@ class FloodTest {
                 }
             }
             // The node may still be rejecting the last of the frames.
-            await().until(() -> ((PooledByteBufAllocator) Server.ALLOCATOR)
-                            .metric()
-                            .usedDirectMemory()
-                    < 2 * InboundConnection.UNFINISHED_BYTES);
+            await().until(() ->
+                    ((PooledByteBufAllocator) Server.ALLOCATOR).metric().usedDirectMemory()
+                            < 2 * InboundConnection.UNFINISHED_BYTES);
             try (KvClient client = plain.client(20_000)) {
                 client.put("k", "v");
             }

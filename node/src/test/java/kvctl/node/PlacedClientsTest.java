@@ -68,7 +68,8 @@ class PlacedClientsTest {
             assertThat(placed.call(put(1, "1"))).isInstanceOf(Response.Written.class);
             breaker.inject("f1", "cut n2>n1");
             placed.ask(put(2, "2"), 30_000);
-            assertThat(sound.call(new Request.Get(bytes("a")))) // The node reads this request after the write from the co-located client.
+            assertThat(sound.call(new Request.Get(
+                            bytes("a")))) // The node reads this request after the write from the co-located client.
                     .isInstanceOfSatisfying(
                             Response.Value.class,
                             value -> assertThat(value.value()).isEqualTo(bytes("1")));

@@ -36,8 +36,7 @@ final class SlowGuestsTest {
     @BeforeAll
     static void start() throws IOException {
         // The request timeout is longer than the time for which stalled clients can hold reserved memory.
-        String settings =
-                "{ heartbeat: 50ms, election: 300ms }\nanswer_within: 60s";
+        String settings = "{ heartbeat: 50ms, election: 300ms }\nanswer_within: 60s";
         cluster = new TestCluster(directory, 1, "{ g1: [n1] }", settings)
                 .patient(PATIENCE_MS)
                 .startAll();

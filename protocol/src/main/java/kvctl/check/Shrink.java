@@ -58,8 +58,7 @@ final class Shrink {
         Shrink shrink = new Shrink(found.key(), operations, budget);
         shrink.cutEnd();
         // The version check gives a more concise reason than the search.
-        Verdict verdict =
-                VersionOrderChecker.check(found.key(), shrink.window);
+        Verdict verdict = VersionOrderChecker.check(found.key(), shrink.window);
         shrink.cutBeginning();
         shrink.dropReaders();
         shrink.window.sort(Comparator.comparingLong(Operation::startNs));

@@ -162,8 +162,7 @@ final class VersionOrderChecker {
             }
             // Release the previous value; otherwise memory use is quadratic in the length of a value that is built by
             // appends.
-            before.value =
-                    null;
+            before.value = null;
             before = span;
             version = entry.getKey();
         }

@@ -171,8 +171,7 @@ public record PortOwner(String address, long userId, String inode) {
         StringBuilder digits = new StringBuilder();
         for (int i = 0; i < address.length; i++) {
             // The kernel prints each 32-bit word in little-endian order.
-            digits.append(String.format(
-                    Locale.ROOT, "%02X", address[i / 4 * 4 + 3 - i % 4]));
+            digits.append(String.format(Locale.ROOT, "%02X", address[i / 4 * 4 + 3 - i % 4]));
         }
         return digits.toString();
     }

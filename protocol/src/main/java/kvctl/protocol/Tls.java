@@ -218,7 +218,8 @@ public final class Tls {
     /** Parses the first private key in the content of a PEM file. */
     static PrivateKey key(String content, Path file, String algorithm) throws IOException {
         String text = content.replaceFirst(
-                        "(?s)^.*?(?=-----BEGIN [A-Z ]*PRIVATE KEY)", "") // "openssl pkcs12" writes attributes before the key.
+                        "(?s)^.*?(?=-----BEGIN [A-Z ]*PRIVATE KEY)",
+                        "") // "openssl pkcs12" writes attributes before the key.
                 .replaceFirst("(?s)-----END .*", "")
                 .replaceAll("-----[A-Z ]+-----|\\s", "");
         try {

@@ -93,8 +93,7 @@ final class DataDirectory implements AutoCloseable {
             directory.witness = new FileMetadataStore(dir, faults);
             directory.opened.push(directory.witness);
             // Read before opening the engine, so that a newer format is not modified.
-            directory.fence =
-                    HardStateFile.read(directory.witness);
+            directory.fence = HardStateFile.read(directory.witness);
             rest.open(directory);
             return directory;
         } catch (StorageException e) {

@@ -383,8 +383,7 @@ public record ClusterDir(Path root) {
         try {
             if (!Files.exists(file) && !(exists() && running())) {
                 // The user deleted the token to get a new one, and no running node uses the old one.
-                Files.deleteIfExists(
-                        MirroredFile.copy(file));
+                Files.deleteIfExists(MirroredFile.copy(file));
                 return;
             }
             MirroredFile.mend(file);

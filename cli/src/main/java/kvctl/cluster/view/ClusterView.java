@@ -287,9 +287,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
                 int leaderId = leader.place().nodeId();
                 if (replica == null
                         || replica.leaderId() != leaderId
-                        || Partitions.silence(
-                                Partitions.rules(inForce, false), leaderId, nodeId)) {
-                                    // The follower will soon notice that it is cut off.
+                        || Partitions.silence(Partitions.rules(inForce, false), leaderId, nodeId)) {
+                    // The follower will soon notice that it is cut off.
                     return (node == null ? "node " + nodeId : node.place().name()) + " does not follow "
                             + leader.place().name() + " in " + group.name();
                 }

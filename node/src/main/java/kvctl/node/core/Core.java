@@ -123,8 +123,7 @@ public final class Core {
         if (storage.facts().get(ShardMapCache.FACT) == null
                 && storage.groups().stream().anyMatch(groupId -> storage.replica(groupId) != 0)) {
             // Without the stored map, the node would delete these replicas and start them again empty (HAZARDS D11).
-            throw storage.forgot(
-                    ShardMapCache.FACT);
+            throw storage.forgot(ShardMapCache.FACT);
         }
         this.links = ports.links();
         Topology.Node self = topology.node(nodeId);

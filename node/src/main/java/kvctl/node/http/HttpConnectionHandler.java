@@ -212,7 +212,8 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             new StatusEventStream(ctx, node).begin();
             return;
         }
-        Consumer<HttpException> refused = refusal -> // Close the connection on an error, because it occupies a watcher slot until it is closed.
+        Consumer<HttpException> refused =
+                refusal -> // Close the connection on an error, because it occupies a watcher slot until it is closed.
                 answer(refusal.with(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE)
                         .answer(wantsJson()));
         try {

@@ -437,7 +437,10 @@ public final class KvMachine implements StateMachine {
         }
         shard.reads++;
         PageReader page = read(shard, scan, Math.min(scan.limit(), Limits.PAGE_ROWS_MAX), false);
-        return page.hasMore() && page.count == 0 // Clients continue after the last row of a page, so an unfinished scan without rows cannot be returned as a page.
+        return page.hasMore()
+                        && page.count
+                                == 0 // Clients continue after the last row of a page, so an unfinished scan without
+                                     // rows cannot be returned as a page.
                 ? new Response.Counted(0, page.next, shard.version, groupId, lastApplied)
                 : new Response.Page(page.found, page.hasMore(), shard.version, groupId, lastApplied);
     }

@@ -382,8 +382,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
             claimed += bytes;
             reader.allow(bytes);
         } else {
-            reader.giveUp(
-                    Reply.NO_ROOM); // Waiting while holding a reservation could deadlock with other clients.
+            reader.giveUp(Reply.NO_ROOM); // Waiting while holding a reservation could deadlock with other clients.
         }
         return true;
     }

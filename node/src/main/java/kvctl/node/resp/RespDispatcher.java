@@ -200,8 +200,7 @@ public final class RespDispatcher {
         }
         return node.leader(map.shardGroups()[shardId]).thenCompose(leader -> {
             // Clients see this node as a replica of all slots that its master leads.
-            boolean ofReplica =
-                    here && leader == ClusterCommands.master(node);
+            boolean ofReplica = here && leader == ClusterCommands.master(node);
             if (leader == 0 || leader == node.node().id() || ofReplica) {
                 return command.get();
             }

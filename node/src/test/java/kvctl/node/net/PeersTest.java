@@ -353,14 +353,13 @@ class PeersTest {
                 peers.flush();
                 assertThat(peers.queuedBytes(2)).isLessThan(Peers.LOG_QUEUE_BYTES + (2 << 20));
             }
-            await().until(
-                            () -> {
-                                // Keep sending, because the operating system eventually accepts some of the queued
-                                // data.
-                                peers.send(1, 2, append(200, 1 << 20));
-                                peers.flush();
-                                return peers.queuedBytes(2) >= Peers.LOG_QUEUE_BYTES;
-                            });
+            await().until(() -> {
+                // Keep sending, because the operating system eventually accepts some of the queued
+                // data.
+                peers.send(1, 2, append(200, 1 << 20));
+                peers.flush();
+                return peers.queuedBytes(2) >= Peers.LOG_QUEUE_BYTES;
+            });
             peers.send(1, 2, vote(1000));
             peers.flush();
             DataInputStream in = new DataInputStream(socket.getInputStream());

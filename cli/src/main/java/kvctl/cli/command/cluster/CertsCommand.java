@@ -432,8 +432,7 @@ final class CertsCommand implements Callable<Integer> {
             // The host name alone is sufficient.
         }
         // Clients connect through loopback when a container's port is published or a port is forwarded.
-        names.addAll(List.of(
-                "localhost", Topology.DEFAULT_HOST));
+        names.addAll(List.of("localhost", Topology.DEFAULT_HOST));
         return names;
     }
 

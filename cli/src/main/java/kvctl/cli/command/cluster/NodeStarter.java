@@ -117,8 +117,7 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
         if (nodes.size() == topology.present().size()) {
             // The external program may have been replaced, so discard the program host and the state that the previous
             // program reported to it.
-            new ProcessManager(dir)
-                    .endStage();
+            new ProcessManager(dir).endStage();
         }
         between.run();
         start(nodes, waitMs);

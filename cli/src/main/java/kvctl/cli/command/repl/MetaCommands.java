@@ -176,8 +176,7 @@ public final class MetaCommands {
         }
         if (words.length == 2) {
             // Setting the current value changes nothing, but reports an error if the setting does not exist.
-            repl.settings()
-                    .set(words[1], String.valueOf(repl.settings().get(words[1])));
+            repl.settings().set(words[1], String.valueOf(repl.settings().get(words[1])));
         }
     }
 

@@ -48,10 +48,13 @@ final class ReplParser implements Parser {
             this.cursor = cursor;
             CommandReader.Command typed = last(line.substring(0, cursor));
             int length = typed.text().length();
-            List<Tokenizer.Token> tokens =
-                    typed.text().strip().equals("\\") // A lone backslash is the start of a backslash command, not a line continuation.
-                            ? List.of(new Tokenizer.Token("\\", length - 1, length, (char) 0))
-                            : typed.parsed().tokens();
+            List<Tokenizer.Token> tokens = typed.text()
+                            .strip()
+                            .equals(
+                                    "\\") // A lone backslash is the start of a backslash command, not a line
+                                          // continuation.
+                    ? List.of(new Tokenizer.Token("\\", length - 1, length, (char) 0))
+                    : typed.parsed().tokens();
             Tokenizer.Token end = tokens.isEmpty() ? null : tokens.get(tokens.size() - 1);
             boolean inside = end != null && end.end() == length;
             last = inside ? end : null;

@@ -102,8 +102,7 @@ public record MessageFiles(Path folder) {
                     }
                 }
                 // Skip a full chunk without a line break: a power failure can leave a long run of zeros.
-                place +=
-                        begin == 0 && bytes.length == CHUNK ? CHUNK : begin;
+                place += begin == 0 && bytes.length == CHUNK ? CHUNK : begin;
                 if (bytes.length < CHUNK) {
                     break;
                 }

@@ -98,8 +98,7 @@ final class VirtualGroup {
         map = new ShardMap(1, 1, "", new int[] {GROUP}, new int[1], List.of(group), places, ShardMap.Steering.FREE);
         RaftConfig usual = new RaftConfig(1, ids);
         // Disable log compaction, because the client reads values directly from the log.
-        RaftConfig.Limits whole =
-                usual.limits().withSnapshots(Integer.MAX_VALUE, 1L << 40, 0);
+        RaftConfig.Limits whole = usual.limits().withSnapshots(Integer.MAX_VALUE, 1L << 40, 0);
         cluster = new SimCluster(
                 new Simulation(seed),
                 new SimCluster.Options(

@@ -161,8 +161,7 @@ final class PageServer implements AutoCloseable {
         StaticAsset file = method.equals("GET") ? file(path) : null;
         if (viewers == null) {
             // The HTML file declares the rest of the policy.
-            exchange.getResponseHeaders()
-                    .set("Content-Security-Policy", "frame-ancestors 'none'");
+            exchange.getResponseHeaders().set("Content-Security-Policy", "frame-ancestors 'none'");
             send(exchange, 200, "text/html", resource("raft.html"));
         } else if (path.equals("events") && method.equals("GET")) {
             events(exchange);

@@ -237,10 +237,9 @@ public final class BenchCommand implements Callable<Integer> {
                 ? figures.errors() + figures.unknown() > 0
                 : figures.all().count() == 0;
         boolean ends = failed && !stop.isAsked() && statistics.lastFailure() != null;
-        if (plan.fill()
-                || !ends) {
-                    // If nothing succeeded, the exception thrown below is enough. A fill may have failed for only some
-                    // keys, so it always prints the counts.
+        if (plan.fill() || !ends) {
+            // If nothing succeeded, the exception thrown below is enough. A fill may have failed for only some
+            // keys, so it always prints the counts.
             tellFailures("failed: ", statistics);
         }
         if (ends) {

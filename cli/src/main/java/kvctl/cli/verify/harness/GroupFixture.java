@@ -246,8 +246,7 @@ public final class GroupFixture {
                         return true;
                     }
                     // The transfer fails while the group has no leader.
-                    CompletableFuture<Result> asked =
-                            lab.client().transferAsync(group.groupId(), lab.id(node));
+                    CompletableFuture<Result> asked = lab.client().transferAsync(group.groupId(), lab.id(node));
                     lab.until(asked::isDone, LOSSY_MS);
                     return false;
                 },

@@ -386,7 +386,9 @@ final class ImportTest extends AtFakeNode {
     void aClusterThatFailsIsToldWithTheLine() throws IOException {
         node.mood(FakeNode.Mood.LEADERLESS);
         String words = "import '" + file("x", "a 1\nb 2\n") + "' --timeout 300ms";
-        Awaitility.await() // Repeat the command, because one of the client's retries may be in flight when the timeout expires, which gives another exit code.
+        Awaitility
+                .await() // Repeat the command, because one of the client's retries may be in flight when the timeout
+                         // expires, which gives another exit code.
                 .untilAsserted(() -> assertThat(kv.runConnected(words)).isEqualTo(5));
         assertThat(kv.err()).contains(": Shard ").doesNotContain("written");
     }

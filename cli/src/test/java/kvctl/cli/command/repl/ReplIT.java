@@ -114,9 +114,7 @@ final class ReplIT {
         typed("put user:1");
         terminal.key("Up");
         // An inline suggestion does not move the cursor, so this waits for the history search.
-        Awaitility.await()
-                .atMost(TmuxTerminal.PATIENCE)
-                .until(() -> written() > "put user:1".length());
+        Awaitility.await().atMost(TmuxTerminal.PATIENCE).until(() -> written() > "put user:1".length());
         terminal.see("> put user:1 'Anna K'");
         terminal.key("Down");
         Awaitility.await().atMost(TmuxTerminal.PATIENCE).until(() -> written() == "put user:1".length());

@@ -237,8 +237,7 @@ public final class OptimisticTxn {
                 && test.test() == Txn.Test.TTL_ABOVE
                 && test.number() == Condition.hasNoTtl(key).number()) {
             // INCR followed by EXPIRE NX is a rate limiter, whose counter usually has a TTL already.
-            guesses.add(
-                    Condition.hasTtl(key));
+            guesses.add(Condition.hasTtl(key));
             return false;
         }
         return switch (test.test()) {
