@@ -17,7 +17,7 @@ public final class TestSources {
     static final Path ROOT = Path.of("..");
 
     /**
-     * Matches the annotations that mark a test method. {@code Seeds} is the custom annotation of the simulation tests.
+     * Matches the annotations that mark a test method. {@code ForEachSeed} is the custom annotation of the simulation tests.
      */
     private static final Pattern TEST =
             Pattern.compile("^ +@(Test|ParameterizedTest|TestFactory|Seeds)\\b", Pattern.MULTILINE);

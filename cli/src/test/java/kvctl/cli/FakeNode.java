@@ -279,7 +279,7 @@ public final class FakeNode implements AutoCloseable {
         List<Entry> entries = List.of(Entry.command(machine.lastApplied() + 1, TERM, command));
         storage.save(List.of(new Store.Save(GROUP, null, null, entries, null)));
         List<Object> replies = new ArrayList<>();
-        storage.apply(() -> replies.addAll(machine.apply(entries)));
+        storage.applyAtomically(() -> replies.addAll(machine.apply(entries)));
         return (Response) replies.get(0);
     }
 

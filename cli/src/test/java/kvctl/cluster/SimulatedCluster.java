@@ -107,7 +107,7 @@ public final class SimulatedCluster implements Cluster {
 
     @Override
     public void later(long ms, Runnable task) {
-        cluster.simulation().after(ms * 1_000, task);
+        cluster.simulation().schedule(ms * 1_000, task);
     }
 
     // --- faults and processes ---
@@ -129,11 +129,11 @@ public final class SimulatedCluster implements Cluster {
 
     /** Pauses the nodes, simulating SIGSTOP. */
     public void pause(Collection<String> nodes) {
-        servers(nodes).filter(SimServer::runs).forEach(SimServer::pause);
+        servers(nodes).filter(SimServer::isRunning).forEach(SimServer::pause);
     }
 
     public void resume(Collection<String> nodes) {
-        servers(nodes).filter(SimServer::paused).forEach(SimServer::resume);
+        servers(nodes).filter(SimServer::isPaused).forEach(SimServer::resume);
     }
 
     private Stream<SimServer> servers(Collection<String> nodes) {

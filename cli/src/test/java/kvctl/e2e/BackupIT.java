@@ -161,7 +161,8 @@ final class BackupIT {
             storage.restore(groupId);
             Tables tables = storage.tables(groupId);
             assertThat(tables.table("kv").get(rowKey)).isNotNull();
-            storage.apply(() -> tables.table("kv").put(rowKey, sound ? new RowChecksum().seal(rowKey, row) : row));
+            storage.applyAtomically(() ->
+                    tables.table("kv").put(rowKey, sound ? new RowChecksum().seal(rowKey, row) : row));
         }
         kvctl.run("start", node).succeeds();
     }

@@ -13,9 +13,9 @@ public interface CompletionCallback {
      * @param reply the state machine's result; the entry's term if only the leader has
      *     {@linkplain MultiRaft#proposeWithLeaderAck acknowledged} it; null for a read
      */
-    void done(long index, Object reply);
+    void onSuccess(long index, Object reply);
 
-    void failed(Failure why);
+    void onFailure(Failure reason);
 
     /** The reason why a proposal or read failed. */
     enum Failure {
@@ -40,7 +40,7 @@ public interface CompletionCallback {
         }
 
         /** Returns true if the proposal has not been applied and never will be. */
-        public boolean definite() {
+        public boolean isDefinite() {
             return definite;
         }
     }

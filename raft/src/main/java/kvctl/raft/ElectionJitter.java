@@ -8,13 +8,13 @@ import java.util.random.RandomGenerator;
  */
 public interface ElectionJitter {
     /** Returns an election timeout from {@code minMs} (inclusive) to {@code maxMs} (exclusive). */
-    int draw(int least, int most);
+    int nextTimeoutMs(int minMs, int maxMs);
 
     /**
      * Discards any cached random value so that the next timeout is independent of the previous ones. Called when the
      * election timeout expires or the replica sees a new leader.
      */
-    default void anew() {}
+    default void rerandomize() {}
 
     /**
      * Returns a jitter source that gives all replicas of a node the same election timeout until it is re-randomized.
@@ -24,16 +24,16 @@ public interface ElectionJitter {
      */
     static ElectionJitter shared(RandomGenerator random) {
         return new ElectionJitter() {
-            private double share = random.nextDouble();
+            private double fraction = random.nextDouble();
 
             @Override
-            public int draw(int least, int most) {
-                return least + (int) (share * (most - least));
+            public int nextTimeoutMs(int minMs, int maxMs) {
+                return minMs + (int) (fraction * (maxMs - minMs));
             }
 
             @Override
-            public void anew() {
-                share = random.nextDouble();
+            public void rerandomize() {
+                fraction = random.nextDouble();
             }
         };
     }

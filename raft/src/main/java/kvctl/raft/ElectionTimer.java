@@ -3,13 +3,13 @@ package kvctl.raft;
 /** Tracks the election timeout: the deadline at which a replica that has not heard from a leader starts an election. */
 final class ElectionTimer {
     private final RaftConfig config;
-    private final ElectionJitter lot;
+    private final ElectionJitter jitter;
     private long deadlineMs;
     private int timeoutMs;
 
-    ElectionTimer(RaftConfig config, ElectionJitter lot) {
+    ElectionTimer(RaftConfig config, ElectionJitter jitter) {
         this.config = config;
-        this.lot = lot;
+        this.jitter = jitter;
     }
 
     /**
@@ -18,16 +18,16 @@ final class ElectionTimer {
      * @param isNewGroup true if the group has never had a leader; the timeout is then shorter, because there is no
      *     leader to wait for
      */
-    void restart(boolean neverLed, long nowMs) {
-        int leastMs = neverLed ? config.heartbeatMs() : config.electionTimeoutMinMs();
-        int mostMs = neverLed ? config.electionTimeoutMinMs() : config.electionTimeoutMaxMs();
-        timeoutMs = lot.draw(leastMs, mostMs);
+    void restart(boolean isNewGroup, long nowMs) {
+        int minMs = isNewGroup ? config.heartbeatMs() : config.electionTimeoutMinMs();
+        int maxMs = isNewGroup ? config.electionTimeoutMinMs() : config.electionTimeoutMaxMs();
+        timeoutMs = jitter.nextTimeoutMs(minMs, maxMs);
         deadlineMs = nowMs + timeoutMs;
     }
 
     /** Makes the next election timeout independent of the previous one. */
-    void drawAnew() {
-        lot.anew();
+    void rerandomize() {
+        jitter.rerandomize();
     }
 
     long deadlineMs() {

@@ -17,7 +17,7 @@ public record Entry(long index, long term, Kind kind, byte[] command) {
     /** The memory and network overhead of a log entry in addition to its command. All byte limits include it. */
     public static final int OVERHEAD_BYTES = 32;
 
-    private static final byte[] NOTHING = new byte[0];
+    private static final byte[] EMPTY_COMMAND = new byte[0];
 
     /** The type of a log entry. The codes are stored on disk and sent to peers, so they must never be reused. */
     public enum Kind {
@@ -43,7 +43,7 @@ public record Entry(long index, long term, Kind kind, byte[] command) {
          *
          * @throws IllegalArgumentException if the code is unknown
          */
-        public static Kind of(int code) {
+        public static Kind fromCode(int code) {
             return switch (code) {
                 case 0 -> NOOP;
                 case 1 -> COMMAND;
@@ -59,7 +59,7 @@ public record Entry(long index, long term, Kind kind, byte[] command) {
     }
 
     public static Entry noop(long index, long term) {
-        return new Entry(index, term, Kind.NOOP, NOTHING);
+        return new Entry(index, term, Kind.NOOP, EMPTY_COMMAND);
     }
 
     public static Entry command(long index, long term, byte[] command) {
@@ -70,7 +70,7 @@ public record Entry(long index, long term, Kind kind, byte[] command) {
         return new Entry(index, term, Kind.MEMBERS, members.toBytes());
     }
 
-    boolean holdsTheSameAs(Entry other) {
+    boolean hasSameContent(Entry other) {
         return kind == other.kind && Arrays.equals(command, other.command);
     }
 
@@ -81,11 +81,11 @@ public record Entry(long index, long term, Kind kind, byte[] command) {
 
     @Override
     public String toString() {
-        String what = switch (kind) {
+        String content = switch (kind) {
             case NOOP -> "noop";
             case COMMAND -> command.length + "B";
             case MEMBERS -> Members.of(command).toString();
         };
-        return index + ":" + term + "(" + what + ")";
+        return index + ":" + term + "(" + content + ")";
     }
 }

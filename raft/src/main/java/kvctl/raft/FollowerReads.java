@@ -14,47 +14,47 @@ import kvctl.raft.Message.ReadIndexReply;
  * C11). All times include process pauses; see {@link Raft#realMs}.
  */
 final class FollowerReads {
-    private static final long UNANSWERED = -1;
+    private static final long NO_READ_INDEX = -1;
 
     /**
      * The upper bound of the random first request token. A random start ensures that replies to requests from before a
      * restart are ignored (HAZARDS C2).
      */
-    private static final long FIRST_TOKENS = 1L << 48;
+    private static final long MAX_FIRST_TOKEN = 1L << 48;
 
-    private static final class Question {
+    private static final class ReadIndexRequest {
         final long token;
-        final long askedMs;
-        final List<CompletionCallback> waiters;
-        long readIndex = UNANSWERED;
+        final long sentMs;
+        final List<CompletionCallback> callbacks;
+        long readIndex = NO_READ_INDEX;
 
-        Question(long token, long askedMs, List<CompletionCallback> waiters) {
+        ReadIndexRequest(long token, long sentMs, List<CompletionCallback> callbacks) {
             this.token = token;
-            this.askedMs = askedMs;
-            this.waiters = waiters;
+            this.sentMs = sentMs;
+            this.callbacks = callbacks;
         }
 
-        boolean isAnswered(long commitIndex) {
-            return readIndex != UNANSWERED && readIndex <= commitIndex;
+        boolean isReadIndexCommitted(long commitIndex) {
+            return readIndex != NO_READ_INDEX && readIndex <= commitIndex;
         }
     }
 
     private final RaftConfig config;
     private final RandomGenerator random;
-    private final List<CompletionCallback> arrived = new ArrayList<>();
-    private final ArrayDeque<Question> questions = new ArrayDeque<>();
+    private final List<CompletionCallback> queuedReads = new ArrayList<>();
+    private final ArrayDeque<ReadIndexRequest> requests = new ArrayDeque<>();
     /**
      * Reads that failed without obtaining a read index. {@link ReadCoordinator} drains this list and notifies the
      * callbacks.
      */
-    final List<CompletionCallback> failed = new ArrayList<>();
+    final List<CompletionCallback> failedReads = new ArrayList<>();
 
-    private int asking;
+    private int inflightReadCount;
     private long term;
-    private int leaderId = HardState.NOBODY;
+    private int leaderId = HardState.NO_NODE;
     private long firstToken;
     private long token;
-    private long askAgainMs;
+    private long retryAtMs;
 
     FollowerReads(RaftConfig config, RandomGenerator random) {
         this.config = config;
@@ -62,29 +62,30 @@ final class FollowerReads {
     }
 
     /** Queues a follower read. Returns false if too many reads are already pending. */
-    boolean read(CompletionCallback waiter) {
-        boolean taken = arrived.size() + asking < config.limits().waitingReads();
-        if (taken) {
-            arrived.add(waiter);
+    boolean tryEnqueue(CompletionCallback callback) {
+        boolean accepted =
+                queuedReads.size() + inflightReadCount < config.limits().maxPendingReads();
+        if (accepted) {
+            queuedReads.add(callback);
         }
-        return taken;
+        return accepted;
     }
 
     /**
      * Records the current term and leader. If either has changed, all outstanding ReadIndex requests fail, because only
      * the previous leader could answer them. Queued reads also fail if there is no other node to query.
      */
-    void follow(long currentTerm, int newLeaderId) {
+    void updateLeader(long currentTerm, int newLeaderId) {
         if (currentTerm != term || newLeaderId != leaderId) {
-            questions.forEach(question -> failed.addAll(question.waiters));
-            questions.clear();
-            asking = 0;
+            requests.forEach(request -> failedReads.addAll(request.callbacks));
+            requests.clear();
+            inflightReadCount = 0;
             term = currentTerm;
             leaderId = newLeaderId;
         }
-        if (newLeaderId == HardState.NOBODY || newLeaderId == config.nodeId()) {
-            failed.addAll(arrived);
-            arrived.clear();
+        if (newLeaderId == HardState.NO_NODE || newLeaderId == config.nodeId()) {
+            failedReads.addAll(queuedReads);
+            queuedReads.clear();
         }
     }
 
@@ -92,18 +93,19 @@ final class FollowerReads {
      * Moves reads whose read index is committed locally to {@code confirmed}, and fails those that have waited for an
      * election timeout.
      */
-    void confirm(long commitIndex, long nowMs, List<LeaderState.Read> confirmed) {
-        while (!questions.isEmpty()) {
-            Question oldest = questions.peek();
-            if (oldest.isAnswered(commitIndex)) {
-                oldest.waiters.forEach(waiter -> confirmed.add(new LeaderState.Read(waiter, oldest.readIndex, 0)));
-            } else if (nowMs - oldest.askedMs >= config.electionTimeoutMaxMs()) {
-                failed.addAll(oldest.waiters);
+    void confirmOrExpireReads(long commitIndex, long nowMs, List<LeaderState.PendingRead> confirmed) {
+        while (!requests.isEmpty()) {
+            ReadIndexRequest oldest = requests.peek();
+            if (oldest.isReadIndexCommitted(commitIndex)) {
+                oldest.callbacks.forEach(
+                        callback -> confirmed.add(new LeaderState.PendingRead(callback, oldest.readIndex, 0)));
+            } else if (nowMs - oldest.sentMs >= config.electionTimeoutMaxMs()) {
+                failedReads.addAll(oldest.callbacks);
             } else {
                 return;
             }
-            questions.remove();
-            asking -= oldest.waiters.size();
+            requests.remove();
+            inflightReadCount -= oldest.callbacks.size();
         }
     }
 
@@ -111,19 +113,19 @@ final class FollowerReads {
      * Returns the ReadIndex request to send to the leader now, either for newly queued reads or as a retry, or null if
      * none is due.
      */
-    ReadIndex question(long nowMs) {
-        if (!arrived.isEmpty()) {
+    ReadIndex pollRequest(long nowMs) {
+        if (!queuedReads.isEmpty()) {
             if (token == 0) {
-                firstToken = 1 + random.nextLong(FIRST_TOKENS);
+                firstToken = 1 + random.nextLong(MAX_FIRST_TOKEN);
                 token = firstToken - 1;
             }
-            questions.add(new Question(++token, nowMs, List.copyOf(arrived)));
-            asking += arrived.size();
-            arrived.clear();
-        } else if (questions.isEmpty() || questions.getLast().readIndex != UNANSWERED || nowMs < askAgainMs) {
+            requests.add(new ReadIndexRequest(++token, nowMs, List.copyOf(queuedReads)));
+            inflightReadCount += queuedReads.size();
+            queuedReads.clear();
+        } else if (requests.isEmpty() || requests.getLast().readIndex != NO_READ_INDEX || nowMs < retryAtMs) {
             return null;
         }
-        askAgainMs = nowMs + config.heartbeatMs();
+        retryAtMs = nowMs + config.heartbeatMs();
         return new ReadIndex(term, token);
     }
 
@@ -134,26 +136,26 @@ final class FollowerReads {
      * @return the time at which the newest of those requests was first sent, or {@link ReadFreshness#NEVER} if the
      *     reply completes no request
      */
-    long answered(ReadIndexReply reply) {
-        long askedMs = ReadFreshness.NEVER;
+    long handleReadIndexReply(ReadIndexReply reply) {
+        long sentMs = ReadFreshness.NEVER;
         boolean isKnown = reply.term() == term && reply.token() >= firstToken && reply.token() <= token;
-        for (Question question : questions) {
-            if (isKnown && question.token <= reply.token() && question.readIndex == UNANSWERED) {
-                question.readIndex = reply.readIndex();
-                askedMs = question.askedMs;
+        for (ReadIndexRequest request : requests) {
+            if (isKnown && request.token <= reply.token() && request.readIndex == NO_READ_INDEX) {
+                request.readIndex = reply.readIndex();
+                sentMs = request.sentMs;
             }
         }
-        return askedMs;
+        return sentMs;
     }
 
     /**
      * Returns the time of the next ReadIndex retry or timeout, or {@link Long#MAX_VALUE} if no request is outstanding.
      */
-    long nextMs() {
-        if (questions.isEmpty()) {
+    long nextDeadlineMs() {
+        if (requests.isEmpty()) {
             return Long.MAX_VALUE;
         }
-        long giveUpMs = questions.peek().askedMs + config.electionTimeoutMaxMs();
-        return questions.getLast().readIndex == UNANSWERED ? Math.min(askAgainMs, giveUpMs) : giveUpMs;
+        long expiryMs = requests.peek().sentMs + config.electionTimeoutMaxMs();
+        return requests.getLast().readIndex == NO_READ_INDEX ? Math.min(retryAtMs, expiryMs) : expiryMs;
     }
 }

@@ -8,7 +8,7 @@ package kvctl.raft;
  */
 public record HardState(long currentTerm, int votedFor) {
     /** The node id that means "none", as in no vote or no known leader. Real node ids start at 1. */
-    public static final int NOBODY = 0;
+    public static final int NO_NODE = 0;
 
-    public static final HardState INITIAL = new HardState(0, NOBODY);
+    public static final HardState INITIAL = new HardState(0, NO_NODE);
 }

@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.TreeSet;
 import kvctl.raft.Message.AppendEntries;
 import kvctl.raft.Message.AppendEntriesReply;
-import kvctl.raft.Ready.ChunkWanted;
-import kvctl.raft.Ready.Outgoing;
+import kvctl.raft.Ready.ChunkRequest;
+import kvctl.raft.Ready.OutgoingMessage;
 
 /**
  * The volatile state and logic of a Raft leader: log replication, linearizable reads, the leader lease, membership
@@ -21,19 +21,19 @@ import kvctl.raft.Ready.Outgoing;
  */
 final class LeaderState {
     /** The number of election timeouts without a reply from a follower after which its snapshot transfer is aborted. */
-    private static final int SNAPSHOT_PATIENCE = 10;
+    private static final int SNAPSHOT_MAX_IDLE_TIMEOUTS = 10;
 
     /**
      * A linearizable read that may be served once a quorum has acknowledged heartbeat round {@code round} and
      * {@code readIndex} has been applied.
      */
-    record Read(CompletionCallback waiter, long readIndex, long round) {}
+    record PendingRead(CompletionCallback callback, long readIndex, long round) {}
 
     /**
      * A follower's {@link Message.ReadIndex} request. It is confirmed like a local read, but completes with a reply
      * message instead of a callback.
      */
-    private record Question(int from, long token, long readIndex, long round) {}
+    private record ReadIndexRequest(int from, long token, long readIndex, long round) {}
 
     private final RaftConfig config;
     private final RaftLog log;
@@ -50,40 +50,40 @@ final class LeaderState {
      * False if the current configuration removes this leader. It then continues to lead, but does not count toward any
      * quorum (HAZARDS M5).
      */
-    private boolean votes;
+    private boolean isVoter;
 
     private final List<Progress> followers = new ArrayList<>();
-    private final List<CompletionCallback> arrivedReads = new ArrayList<>();
-    private final ArrayDeque<Read> roundReads = new ArrayDeque<>();
-    private final List<Question> arrivedQuestions = new ArrayList<>();
-    private final ArrayDeque<Question> roundQuestions = new ArrayDeque<>();
+    private final List<CompletionCallback> queuedReads = new ArrayList<>();
+    private final ArrayDeque<PendingRead> inflightReads = new ArrayDeque<>();
+    private final List<ReadIndexRequest> queuedReadIndexRequests = new ArrayList<>();
+    private final ArrayDeque<ReadIndexRequest> inflightReadIndexRequests = new ArrayDeque<>();
     private long round;
     /**
      * The heartbeat round whose start time will renew the lease once a quorum acknowledges it, or 0 if there is none.
      */
-    private long timedRound;
+    private long leaseRound;
 
-    private long timedMs;
-    private long timedIndex;
+    private long leaseRoundStartMs;
+    private long leaseRoundIndex;
     /**
      * The start time of the latest lease round that a quorum has acknowledged. No other node had become leader by that
      * time.
      */
-    private long ledMs = ReadFreshness.NEVER;
+    private long leaseStartMs = ReadFreshness.NEVER;
 
-    private long ledIndex;
+    private long leaseStartIndex;
     /**
      * True once TimeoutNow has been sent in this term. While in flight, that message can elect another leader even
      * though followers still hear from this one, so the lease is no longer safe (HAZARDS R14).
      */
-    private boolean leaseIsOver;
+    private boolean leaseRevoked;
 
-    private long transfers;
+    private long lastSnapshotTransferId;
     private long uncommittedBytes;
     long heartbeatDueMs;
 
     /** The commit index that was most recently sent to followers. */
-    private long toldCommitIndex;
+    private long lastSentCommitIndex;
     /** The target node of the leadership transfer in progress, or 0 if there is none. */
     private int transferTarget;
 
@@ -100,14 +100,14 @@ final class LeaderState {
             // Entries from earlier terms also count toward the limit on uncommitted bytes (HAZARDS A1).
             uncommittedBytes += log.get(index).sizeBytes();
         }
-        follow(log.members(), nowMs);
+        switchToMembers(log.members(), nowMs);
     }
 
     /**
      * Returns true if a heartbeat is due, and if so schedules the next one. Heartbeats are aligned to multiples of the
      * heartbeat interval, so that the heartbeats of all groups on a node share network frames.
      */
-    boolean beats(long nowMs) {
+    boolean pollHeartbeatDue(long nowMs) {
         boolean due = nowMs >= heartbeatDueMs;
         if (due) {
             heartbeatDueMs = nowMs - Math.floorMod(nowMs, config.heartbeatMs()) + config.heartbeatMs();
@@ -123,7 +123,7 @@ final class LeaderState {
         return List.copyOf(peers);
     }
 
-    Progress follower(int nodeId) {
+    Progress progressOf(int nodeId) {
         for (Progress progress : followers) {
             if (progress.nodeId == nodeId) {
                 return progress;
@@ -135,13 +135,13 @@ final class LeaderState {
     // --- membership changes ---
 
     /** Switches to a new membership configuration by updating the quorum and the set of tracked followers. */
-    private void follow(Members members, long nowMs) {
+    private void switchToMembers(Members members, long nowMs) {
         quorum = members.quorum();
-        votes = quorum.nodeIds().contains(config.nodeId());
+        isVoter = quorum.nodeIds().contains(config.nodeId());
         TreeSet<Integer> nodeIds = members.nodeIds();
         followers.removeIf(progress -> !nodeIds.contains(progress.nodeId));
         for (int nodeId : nodeIds) {
-            if (nodeId != config.nodeId() && follower(nodeId) == null) {
+            if (nodeId != config.nodeId() && progressOf(nodeId) == null) {
                 followers.add(new Progress(nodeId, log.lastIndex() + 1, nowMs));
             }
         }
@@ -152,12 +152,12 @@ final class LeaderState {
      * Returns true if a membership change may start. Only one change may be in progress, and the leader must first have
      * committed an entry of its own term (HAZARDS M1).
      */
-    boolean canChange(long commitIndex) {
-        return isDecided(commitIndex) && votes && !log.members().isJoint();
+    boolean canChangeMembers(long commitIndex) {
+        return isMembershipStable(commitIndex) && isVoter && !log.members().isJoint();
     }
 
-    private boolean isDecided(long commitIndex) {
-        return commitIndex >= noopIndex && commitIndex >= log.configurations().latestIndex() && transferTarget == 0;
+    private boolean isMembershipStable(long commitIndex) {
+        return commitIndex >= noopIndex && commitIndex >= log.memberHistory().latestIndex() && transferTarget == 0;
     }
 
     /**
@@ -165,20 +165,20 @@ final class LeaderState {
      * and so knows that it is a member. Until then it grants no votes, and a group that needed those votes could never
      * elect a leader again.
      */
-    boolean isReadyFor(Members next) {
-        long named = log.configurations().latestIndex();
+    boolean areNewVotersReady(Members next) {
+        long membersIndex = log.memberHistory().latestIndex();
         return next.quorum().voters().stream()
                 .filter(nodeId -> !quorum.voters().contains(nodeId))
-                .map(this::follower)
-                .allMatch(progress -> progress != null && progress.countedMatch() >= named);
+                .map(this::progressOf)
+                .allMatch(progress -> progress != null && progress.quorumMatchIndex() >= membersIndex);
     }
 
     /** Appends a configuration entry, which takes effect immediately (HAZARDS M3), and returns its index. */
-    long change(Members next, long nowMs) {
+    long appendMembers(Members next, long nowMs) {
         Entry entry = Entry.members(log.lastIndex() + 1, term, next);
         log.append(entry);
-        appended(entry);
-        follow(next, nowMs);
+        onEntryAppended(entry);
+        switchToMembers(next, nowMs);
         return entry.index();
     }
 
@@ -186,56 +186,57 @@ final class LeaderState {
      * Returns true if the committed configuration requires a follow-up step: leaving joint consensus, or transferring
      * leadership because this leader was removed.
      */
-    private boolean mustSettle(long commitIndex) {
-        return (!votes || log.members().isJoint()) && isDecided(commitIndex);
+    private boolean mustFinishMembershipChange(long commitIndex) {
+        return (!isVoter || log.members().isJoint()) && isMembershipStable(commitIndex);
     }
 
-    private void settle(long nowMs) {
+    private void finishMembershipChange(long nowMs) {
         if (log.members().isJoint()) {
-            change(log.members().settled(), nowMs);
+            appendMembers(log.members().leaveJoint(), nowMs);
         } else {
-            transfer(successor(nowMs), nowMs);
+            startLeadershipTransfer(chooseSuccessor(nowMs), nowMs);
         }
     }
 
     /** Returns the responsive voter with the highest match index, or 0 if there is none. */
-    private int successor(long nowMs) {
+    private int chooseSuccessor(long nowMs) {
         return followers.stream()
-                .filter(progress -> quorum.voters().contains(progress.nodeId) && progress.hears(nowMs, config))
+                .filter(progress ->
+                        quorum.voters().contains(progress.nodeId) && progress.isActiveInQuorum(nowMs, config))
                 .max(Comparator.comparingLong(progress -> progress.matchIndex))
                 .map(progress -> progress.nodeId)
-                .orElse(HardState.NOBODY);
+                .orElse(HardState.NO_NODE);
     }
 
     /** Returns the availability risks of changing the membership to {@code next}. See {@link MultiRaft#assessRisks}. */
-    EnumSet<MembershipRisk> risks(Members next, long commitIndex, long nowMs) {
+    EnumSet<MembershipRisk> assessRisks(Members next, long commitIndex, long nowMs) {
         Quorum after = next.quorum();
         EnumSet<MembershipRisk> risks = EnumSet.noneOf(MembershipRisk.class);
         if (after.voters().size() < Math.min(3, quorum.voters().size())) {
-            risks.add(MembershipRisk.FEW);
+            risks.add(MembershipRisk.TOO_FEW_VOTERS);
         }
         if (Collections.disjoint(after.voters(), quorum.voters())) {
-            risks.add(MembershipRisk.ALL_NEW);
+            risks.add(MembershipRisk.ALL_VOTERS_REPLACED);
         }
-        if (!after.reached(nodeId -> isThere(nodeId, nowMs))) {
-            risks.add(MembershipRisk.SILENT);
+        if (!after.isReached(nodeId -> isActiveMember(nodeId, nowMs))) {
+            risks.add(MembershipRisk.QUORUM_UNRESPONSIVE);
         }
         if (!after.voters().stream()
-                .allMatch(nodeId -> quorum.voters().contains(nodeId) || keepsUp(nodeId, commitIndex))) {
-            risks.add(MembershipRisk.BEHIND);
+                .allMatch(nodeId -> quorum.voters().contains(nodeId) || isCaughtUp(nodeId, commitIndex))) {
+            risks.add(MembershipRisk.NEW_VOTER_LAGGING);
         }
         return risks;
     }
 
-    private boolean isThere(int nodeId, long nowMs) {
-        Progress progress = follower(nodeId);
-        return nodeId == config.nodeId() || progress != null && progress.hears(nowMs, config);
+    private boolean isActiveMember(int nodeId, long nowMs) {
+        Progress progress = progressOf(nodeId);
+        return nodeId == config.nodeId() || progress != null && progress.isActiveInQuorum(nowMs, config);
     }
 
-    private boolean keepsUp(int nodeId, long commitIndex) {
-        Progress progress = follower(nodeId);
+    private boolean isCaughtUp(int nodeId, long commitIndex) {
+        Progress progress = progressOf(nodeId);
         return progress != null
-                && progress.countsInQuorums()
+                && progress.countsInQuorum()
                 && progress.mode == Progress.Mode.REPLICATE
                 && progress.nextIndex > commitIndex;
     }
@@ -246,17 +247,17 @@ final class LeaderState {
      * Returns true if the leader must reject a proposal of this size, because a leadership transfer is in progress or
      * the limit on uncommitted bytes would be exceeded (HAZARDS A1, R14).
      */
-    boolean busy(int moreBytes) {
+    boolean shouldRejectProposal(int proposalBytes) {
         return transferTarget != 0
                 || (uncommittedBytes > 0
-                        && uncommittedBytes + moreBytes > config.limits().uncommittedBytes());
+                        && uncommittedBytes + proposalBytes > config.limits().maxUncommittedBytes());
     }
 
-    void appended(Entry entry) {
+    void onEntryAppended(Entry entry) {
         uncommittedBytes += entry.sizeBytes();
     }
 
-    void committed(long from, long to) {
+    void onEntriesCommitted(long from, long to) {
         for (long index = from; index <= to; index++) {
             uncommittedBytes -= log.get(index).sizeBytes();
         }
@@ -266,9 +267,10 @@ final class LeaderState {
      * Returns the highest index that is replicated on a quorum, or 0 if that entry is not from the current term (paper
      * §5.4.2).
      */
-    long committable() {
-        long index = quorum.reachedValue(nodeId ->
-                nodeId == config.nodeId() ? log.savedIndex() : follower(nodeId).countedMatch());
+    long committableIndex() {
+        long index = quorum.highestQuorumValue(nodeId -> nodeId == config.nodeId()
+                ? log.savedIndex()
+                : progressOf(nodeId).quorumMatchIndex());
         return index >= noopIndex ? index : 0;
     }
 
@@ -280,8 +282,9 @@ final class LeaderState {
      *
      * @return true if this call started a new heartbeat round
      */
-    boolean replicate(long commitIndex, boolean heartbeat, long nowMs, List<Outgoing> out, List<ChunkWanted> chunks) {
-        boolean broadcast = heartbeat || readsCanStart(commitIndex);
+    boolean replicate(
+            long commitIndex, boolean heartbeat, long nowMs, List<OutgoingMessage> out, List<ChunkRequest> chunks) {
+        boolean broadcast = heartbeat || canStartReads(commitIndex);
         if (broadcast) {
             round++;
             startReads(commitIndex);
@@ -289,19 +292,19 @@ final class LeaderState {
         int before = out.size();
         for (Progress progress : followers) {
             boolean sent = switch (progress.mode) {
-                case PROBE -> probe(progress, commitIndex, out);
-                case REPLICATE -> pipeline(progress, commitIndex, out);
+                case PROBE -> maybeSendProbe(progress, commitIndex, out);
+                case REPLICATE -> sendPipelinedEntries(progress, commitIndex, out);
                 case SNAPSHOT -> false;
             };
-            if (progress.mode == Progress.Mode.SNAPSHOT && progress.chunkIsDue(nowMs, config)) {
-                progress.chunkSent(nowMs, round);
-                chunks.add(new ChunkWanted(progress.nodeId, progress.transferId, progress.transferOffset, round));
+            if (progress.mode == Progress.Mode.SNAPSHOT && progress.isChunkDue(nowMs, config)) {
+                progress.onChunkSent(nowMs, round);
+                chunks.add(new ChunkRequest(progress.nodeId, progress.transferId, progress.transferOffset, round));
             }
             if (broadcast && !sent) {
-                out.add(new Outgoing(progress.nodeId, heartbeat(progress, commitIndex)));
+                out.add(new OutgoingMessage(progress.nodeId, createHeartbeat(progress, commitIndex)));
             }
         }
-        toldCommitIndex = out.size() > before ? commitIndex : toldCommitIndex;
+        lastSentCommitIndex = out.size() > before ? commitIndex : lastSentCommitIndex;
         return broadcast;
     }
 
@@ -309,8 +312,8 @@ final class LeaderState {
      * Returns true if the commit index has advanced since it was last sent to followers. See
      * {@link MultiRaft#hasUnannouncedCommits}.
      */
-    boolean hasNotTold(long commitIndex) {
-        return commitIndex > toldCommitIndex && !followers.isEmpty();
+    boolean hasUnannouncedCommits(long commitIndex) {
+        return commitIndex > lastSentCommitIndex && !followers.isEmpty();
     }
 
     /**
@@ -318,40 +321,41 @@ final class LeaderState {
      * probe repeats the last entry that is expected to match, because two diverged logs can have equal terms but
      * different entries (HAZARDS D20).
      */
-    private boolean probe(Progress progress, long commitIndex, List<Outgoing> out) {
-        if (needsSnapshot(progress) || progress.waiting) {
+    private boolean maybeSendProbe(Progress progress, long commitIndex, List<OutgoingMessage> out) {
+        if (maybeStartSnapshot(progress) || progress.awaitingReply) {
             return false;
         }
-        progress.asked(round);
+        progress.markAwaitingReply(round);
         long lastMatch = Math.max(log.firstIndex(), progress.nextIndex - 1);
-        out.add(new Outgoing(
-                progress.nodeId, append(lastMatch, commitIndex, config.limits().messageBytes())));
+        out.add(new OutgoingMessage(
+                progress.nodeId,
+                createAppendEntries(lastMatch, commitIndex, config.limits().maxMessageBytes())));
         return true;
     }
 
-    private boolean pipeline(Progress progress, long commitIndex, List<Outgoing> out) {
+    private boolean sendPipelinedEntries(Progress progress, long commitIndex, List<OutgoingMessage> out) {
         boolean sent = false;
         while (progress.nextIndex <= log.lastIndex()
-                && !needsSnapshot(progress)
-                && !progress.windowFull(config.limits())) {
-            AppendEntries append =
-                    append(progress.nextIndex, commitIndex, config.limits().messageBytes());
+                && !maybeStartSnapshot(progress)
+                && !progress.isInflightWindowFull(config.limits())) {
+            AppendEntries append = createAppendEntries(
+                    progress.nextIndex, commitIndex, config.limits().maxMessageBytes());
             long bytes = 0;
             for (Entry entry : append.entries()) {
                 bytes += entry.sizeBytes();
             }
-            progress.sent(append.prevLogIndex() + append.entries().size(), bytes);
-            out.add(new Outgoing(progress.nodeId, append));
+            progress.onEntriesSent(append.prevLogIndex() + append.entries().size(), bytes);
+            out.add(new OutgoingMessage(progress.nodeId, append));
             sent = true;
         }
         return sent;
     }
 
-    private boolean needsSnapshot(Progress progress) {
+    private boolean maybeStartSnapshot(Progress progress) {
         if (progress.nextIndex >= log.firstIndex()) {
             return false;
         }
-        progress.sendSnapshot(++transfers);
+        progress.becomeSnapshot(++lastSnapshotTransferId);
         return true;
     }
 
@@ -359,12 +363,12 @@ final class LeaderState {
      * Creates an AppendEntries message without entries. If the follower's log position is unknown, the previous log
      * index is 0, which matches every log.
      */
-    private AppendEntries heartbeat(Progress progress, long commitIndex) {
+    private AppendEntries createHeartbeat(Progress progress, long commitIndex) {
         boolean isKnown = progress.mode == Progress.Mode.REPLICATE && progress.nextIndex >= log.firstIndex();
-        return append(isKnown ? progress.nextIndex : 1, commitIndex, 0);
+        return createAppendEntries(isKnown ? progress.nextIndex : 1, commitIndex, 0);
     }
 
-    private AppendEntries append(long nextIndex, long commitIndex, int maxBytes) {
+    private AppendEntries createAppendEntries(long nextIndex, long commitIndex, int maxBytes) {
         long prevLogIndex = nextIndex - 1;
         List<Entry> entries = maxBytes == 0 ? List.of() : log.slice(nextIndex, log.lastIndex(), maxBytes);
         long prevLogTerm = prevLogIndex == 0 ? 0 : log.term(prevLogIndex);
@@ -374,43 +378,43 @@ final class LeaderState {
 
     // --- replies from followers ---
 
-    void answered(Progress progress, long answeredRound, boolean counts, long nowMs) {
+    void recordReply(Progress progress, long replyRound, boolean countsInQuorum, long nowMs) {
         progress.lastContactMs = nowMs;
         // Only a reply to a newer round makes the follower count toward quorums again, because a delayed reply may come
         // from the node's previous replica (HAZARDS D11).
-        progress.counts = counts && (progress.counts || answeredRound > progress.ackedRound);
-        progress.ackedRound = Math.max(progress.ackedRound, answeredRound);
+        progress.reportedEligible = countsInQuorum && (progress.reportedEligible || replyRound > progress.ackedRound);
+        progress.ackedRound = Math.max(progress.ackedRound, replyRound);
     }
 
-    private long reachedRound() {
-        return quorum.reachedValue(nodeId -> {
+    private long quorumAckedRound() {
+        return quorum.highestQuorumValue(nodeId -> {
             if (nodeId == config.nodeId()) {
                 return round;
             }
-            Progress progress = follower(nodeId);
-            return progress.countsInQuorums() ? progress.ackedRound : 0;
+            Progress progress = progressOf(nodeId);
+            return progress.countsInQuorum() ? progress.ackedRound : 0;
         });
     }
 
-    void appendAnswered(Progress progress, AppendEntriesReply reply) {
-        progress.refusesVotesMs = reply.refusesVotesMs();
+    void handleAppendEntriesReply(Progress progress, AppendEntriesReply reply) {
+        progress.voteRefusalMs = reply.voteRefusalMs();
         if (reply.round() == 0) {
             return; // Round 0 rejects a message from an older term, so it says nothing about the current term.
         }
         if (reply.success()) {
-            matched(progress, reply);
+            handleAppendSuccess(progress, reply);
         } else if (reply.matchIndex() < progress.matchIndex && reply.round() > progress.matchedRound) {
-            progress.forgot(log.lastIndex());
-            progress.probeFrom(reply.matchIndex() + 1);
+            progress.onEntriesLost(log.lastIndex());
+            progress.becomeProbe(reply.matchIndex() + 1);
         } else if (progress.mode != Progress.Mode.SNAPSHOT && reply.conflictIndex() < progress.nextIndex) {
             long last = log.lastIndexOfTermAtMost(reply.conflictIndex(), reply.conflictTerm());
             boolean inLog = reply.conflictIndex() >= log.start().index() && log.term(last) <= reply.conflictTerm();
             // An index before the log start triggers a snapshot.
-            progress.probeFrom(inLog ? last + 1 : log.start().index());
+            progress.becomeProbe(inLog ? last + 1 : log.start().index());
         }
     }
 
-    private void matched(Progress progress, AppendEntriesReply reply) {
+    private void handleAppendSuccess(Progress progress, AppendEntriesReply reply) {
         progress.matchedRound = Math.max(progress.matchedRound, reply.round());
         long index = Math.min(reply.matchIndex(), log.lastIndex());
         boolean caughtUp = switch (progress.mode) {
@@ -418,29 +422,29 @@ final class LeaderState {
             case SNAPSHOT -> index >= log.start().index();
             case REPLICATE -> false;
         };
-        progress.matched(index);
+        progress.updateMatchIndex(index);
         if (caughtUp) {
-            progress.replicate();
+            progress.becomeReplicate();
         } else if (progress.mode == Progress.Mode.SNAPSHOT && index >= progress.snapshotIndex) {
             // The follower has installed this snapshot, but the log has been compacted further in the meantime.
-            progress.sendSnapshot(++transfers);
-        } else if (progress.mode == Progress.Mode.PROBE && reply.round() > progress.askedRound) {
-            progress.waiting = false; // The probe was lost.
+            progress.becomeSnapshot(++lastSnapshotTransferId);
+        } else if (progress.mode == Progress.Mode.PROBE && reply.round() > progress.requestRound) {
+            progress.awaitingReply = false; // The probe was lost.
         }
     }
 
-    void chunkAnswered(Progress progress, long transferId, long nextOffset, long answeredRound) {
+    void handleInstallSnapshotReply(Progress progress, long transferId, long nextOffset, long replyRound) {
         if (progress.mode != Progress.Mode.SNAPSHOT || progress.transferId != transferId) {
             return;
         }
         if (nextOffset == 0) {
-            progress.sendSnapshot(++transfers);
+            progress.becomeSnapshot(++lastSnapshotTransferId);
         }
-        if (nextOffset != 0 && nextOffset <= progress.transferOffset && answeredRound < progress.askedRound) {
+        if (nextOffset != 0 && nextOffset <= progress.transferOffset && replyRound < progress.requestRound) {
             return; // Ignore a delayed reply to an earlier chunk (HAZARDS A5).
         }
         progress.transferOffset = nextOffset;
-        progress.waiting = false;
+        progress.awaitingReply = false;
     }
 
     /**
@@ -448,81 +452,84 @@ final class LeaderState {
      * follower may be busy storing what it has received. After a long one the transfer is aborted, because an open
      * snapshot pins disk space (HAZARDS S6, A1).
      */
-    boolean sendsSnapshotTo(int nodeId, long nowMs) {
-        Progress progress = follower(nodeId);
-        long patienceMs = SNAPSHOT_PATIENCE * (long) config.electionTimeoutMaxMs();
+    boolean isSendingSnapshotTo(int nodeId, long nowMs) {
+        Progress progress = progressOf(nodeId);
+        long maxIdleMs = SNAPSHOT_MAX_IDLE_TIMEOUTS * (long) config.electionTimeoutMaxMs();
         return progress != null
                 && progress.mode == Progress.Mode.SNAPSHOT
-                && nowMs - progress.lastContactMs < patienceMs;
+                && nowMs - progress.lastContactMs < maxIdleMs;
     }
 
     /**
      * Starts a new snapshot transfer to a follower because the snapshot of the given transfer can no longer be read.
      */
-    void transferLost(int nodeId, long transferId) {
-        Progress progress = follower(nodeId);
+    void restartSnapshotTransfer(int nodeId, long transferId) {
+        Progress progress = progressOf(nodeId);
         if (progress != null && progress.transferId == transferId) {
-            progress.sendSnapshot(++transfers);
+            progress.becomeSnapshot(++lastSnapshotTransferId);
         }
     }
 
     // --- linearizable reads (thesis §6.4) ---
 
-    boolean tooManyReads() {
-        int waiting = arrivedReads.size() + roundReads.size() + arrivedQuestions.size() + roundQuestions.size();
-        return waiting >= config.limits().waitingReads();
+    boolean hasTooManyPendingReads() {
+        int waiting = queuedReads.size()
+                + inflightReads.size()
+                + queuedReadIndexRequests.size()
+                + inflightReadIndexRequests.size();
+        return waiting >= config.limits().maxPendingReads();
     }
 
-    void read(CompletionCallback waiter) {
-        arrivedReads.add(waiter);
+    void enqueueRead(CompletionCallback callback) {
+        queuedReads.add(callback);
     }
 
     /**
      * Returns true if reads are waiting for a heartbeat round and the leader has committed an entry in its own term
      * (HAZARDS C1, R3).
      */
-    boolean readsCanStart(long commitIndex) {
-        return (!arrivedReads.isEmpty() || !arrivedQuestions.isEmpty()) && commitIndex >= noopIndex;
+    boolean canStartReads(long commitIndex) {
+        return (!queuedReads.isEmpty() || !queuedReadIndexRequests.isEmpty()) && commitIndex >= noopIndex;
     }
 
     private void startReads(long commitIndex) {
         if (commitIndex < noopIndex) {
             return;
         }
-        for (CompletionCallback waiter : arrivedReads) {
-            roundReads.add(new Read(waiter, commitIndex, round));
+        for (CompletionCallback callback : queuedReads) {
+            inflightReads.add(new PendingRead(callback, commitIndex, round));
         }
-        arrivedReads.clear();
-        for (Question question : arrivedQuestions) {
-            roundQuestions.add(new Question(question.from, question.token, commitIndex, round));
+        queuedReads.clear();
+        for (ReadIndexRequest request : queuedReadIndexRequests) {
+            inflightReadIndexRequests.add(new ReadIndexRequest(request.from, request.token, commitIndex, round));
         }
-        arrivedQuestions.clear();
+        queuedReadIndexRequests.clear();
     }
 
     /**
      * Moves the reads whose heartbeat round a quorum has acknowledged to {@code confirmed}, and renews the lease if the
      * lease round has been acknowledged.
      */
-    void confirmReads(List<Read> confirmed) {
-        if (roundReads.isEmpty() && timedRound == 0) {
+    void confirmReads(List<PendingRead> confirmed) {
+        if (inflightReads.isEmpty() && leaseRound == 0) {
             return;
         }
-        long reached = reachedRound();
-        if (timedRound != 0 && timedRound <= reached) {
-            ledMs = timedMs;
-            ledIndex = timedIndex;
-            timedRound = 0;
+        long reached = quorumAckedRound();
+        if (leaseRound != 0 && leaseRound <= reached) {
+            leaseStartMs = leaseRoundStartMs;
+            leaseStartIndex = leaseRoundIndex;
+            leaseRound = 0;
         }
-        while (!roundReads.isEmpty() && roundReads.peek().round() <= reached) {
-            confirmed.add(roundReads.remove());
+        while (!inflightReads.isEmpty() && inflightReads.peek().round() <= reached) {
+            confirmed.add(inflightReads.remove());
         }
     }
 
     /** Returns the callbacks of all unconfirmed reads, so that they can be failed when leadership ends (HAZARDS C3). */
-    List<CompletionCallback> pendingReads() {
+    List<CompletionCallback> unconfirmedReads() {
         List<CompletionCallback> pending = new ArrayList<>();
-        roundReads.forEach(read -> pending.add(read.waiter()));
-        pending.addAll(arrivedReads);
+        inflightReads.forEach(read -> pending.add(read.callback()));
+        pending.addAll(queuedReads);
         return pending;
     }
 
@@ -530,18 +537,19 @@ final class LeaderState {
      * Queues a follower's ReadIndex request, or drops it if too many reads are pending. A retransmission counts as a
      * new read, because only a heartbeat round that starts after its arrival can confirm it (HAZARDS C2).
      */
-    void asked(int from, long token) {
-        if (!tooManyReads()) {
-            arrivedQuestions.add(new Question(from, token, 0, 0));
+    void handleReadIndex(int from, long token) {
+        if (!hasTooManyPendingReads()) {
+            queuedReadIndexRequests.add(new ReadIndexRequest(from, token, 0, 0));
         }
     }
 
     /** Replies to the ReadIndex requests whose heartbeat round a quorum has acknowledged. */
-    void answerFollowers(List<Outgoing> out) {
-        long reached = roundQuestions.isEmpty() ? 0 : reachedRound();
-        while (!roundQuestions.isEmpty() && roundQuestions.peek().round <= reached) {
-            Question question = roundQuestions.remove();
-            out.add(new Outgoing(question.from, new Message.ReadIndexReply(term, question.token, question.readIndex)));
+    void sendReadIndexReplies(List<OutgoingMessage> out) {
+        long reached = inflightReadIndexRequests.isEmpty() ? 0 : quorumAckedRound();
+        while (!inflightReadIndexRequests.isEmpty() && inflightReadIndexRequests.peek().round <= reached) {
+            ReadIndexRequest request = inflightReadIndexRequests.remove();
+            out.add(new OutgoingMessage(
+                    request.from, new Message.ReadIndexReply(term, request.token, request.readIndex)));
         }
     }
 
@@ -551,11 +559,11 @@ final class LeaderState {
      * Records the start time of the newest heartbeat round for lease renewal, unless an earlier lease round is still
      * awaiting acknowledgement.
      */
-    void time(long commitIndex, long nowMs) {
-        if (timedRound == 0) {
-            timedRound = round;
-            timedMs = nowMs;
-            timedIndex = Math.max(noopIndex, commitIndex);
+    void startLeaseRound(long commitIndex, long nowMs) {
+        if (leaseRound == 0) {
+            leaseRound = round;
+            leaseRoundStartMs = nowMs;
+            leaseRoundIndex = Math.max(noopIndex, commitIndex);
         }
     }
 
@@ -565,23 +573,25 @@ final class LeaderState {
      * its own clock (HAZARDS C6).
      */
     boolean holdsLease(long commitIndex, long nowMs) {
-        long refusesVotesMs = config.electionTimeoutMinMs();
+        long voteRefusalMs = config.electionTimeoutMinMs();
         for (Progress progress : followers) {
             if (progress.ackedRound > 0) {
-                refusesVotesMs = Math.min(refusesVotesMs, progress.refusesVotesMs);
+                voteRefusalMs = Math.min(voteRefusalMs, progress.voteRefusalMs);
             }
         }
-        return !leaseIsOver && commitIndex >= noopIndex && ReadFreshness.longest(ledMs, nowMs) < refusesVotesMs;
+        return !leaseRevoked
+                && commitIndex >= noopIndex
+                && ReadFreshness.maxElapsedMs(leaseStartMs, nowMs) < voteRefusalMs;
     }
 
     /** Returns the latest time at which this node is known to have been the leader, or {@link ReadFreshness#NEVER}. */
-    long ledMs() {
-        return ledMs;
+    long leaseStartMs() {
+        return leaseStartMs;
     }
 
     /** Returns an index that covers every write acknowledged by any leader before {@link #leaseStartMs}. */
-    long ledIndex() {
-        return ledIndex;
+    long leaseStartIndex() {
+        return leaseStartIndex;
     }
 
     long noopIndex() {
@@ -591,37 +601,37 @@ final class LeaderState {
     // --- CheckQuorum and leadership transfer ---
 
     /** Returns false if no quorum has replied within an election timeout (CheckQuorum, thesis §6.2). */
-    boolean hearsQuorum(long nowMs) {
-        return quorum.reached(nodeId -> isThere(nodeId, nowMs));
+    boolean isQuorumActive(long nowMs) {
+        return quorum.isReached(nodeId -> isActiveMember(nodeId, nowMs));
     }
 
     /**
      * Returns true if this leader has been removed from the group and its leadership transfer has either sent
      * TimeoutNow or timed out (HAZARDS M5).
      */
-    boolean hasLeft(long nowMs) {
-        return !votes && transferTarget != 0 && (timeoutNowSent || nowMs >= transferDeadlineMs);
+    boolean shouldStepDownAfterRemoval(long nowMs) {
+        return !isVoter && transferTarget != 0 && (timeoutNowSent || nowMs >= transferDeadlineMs);
     }
 
     /** Aborts a leadership transfer that has timed out, or takes the next step of a committed membership change. */
     void tick(long commitIndex, long nowMs) {
         if (transferTarget != 0 && nowMs >= transferDeadlineMs) {
             transferTarget = 0;
-        } else if (mustSettle(commitIndex)) {
-            settle(nowMs);
+        } else if (mustFinishMembershipChange(commitIndex)) {
+            finishMembershipChange(nowMs);
         }
     }
 
     /** Returns true if the leader has work for another event-loop iteration even without new input. */
-    boolean hasMore(long commitIndex) {
-        return readsCanStart(commitIndex) || mustSettle(commitIndex);
+    boolean hasPendingWork(long commitIndex) {
+        return canStartReads(commitIndex) || mustFinishMembershipChange(commitIndex);
     }
 
     /**
      * Starts a leadership transfer to another voter, which proceeds once that voter has caught up. The transfer is
      * aborted after an election timeout.
      */
-    void transfer(int toNodeId, long nowMs) {
+    void startLeadershipTransfer(int toNodeId, long nowMs) {
         if (toNodeId != config.nodeId() && quorum.voters().contains(toNodeId)) {
             transferTarget = toNodeId;
             transferDeadlineMs = nowMs + config.electionTimeoutMaxMs();
@@ -632,15 +642,16 @@ final class LeaderState {
     /**
      * Sends TimeoutNow to the target of the leadership transfer, once, as soon as its log is up to date (thesis §3.10).
      */
-    void handOver(List<Outgoing> out) {
+    void maybeSendTimeoutNow(List<OutgoingMessage> out) {
         if (transferTarget == 0 || timeoutNowSent) {
             return;
         }
-        Progress target = follower(transferTarget);
-        if (target.matchIndex == log.lastIndex() && target.countsInQuorums()) {
+        Progress target = progressOf(transferTarget);
+        if (target.matchIndex == log.lastIndex() && target.countsInQuorum()) {
             timeoutNowSent = true;
-            leaseIsOver = true;
-            out.add(new Outgoing(transferTarget, new Message.TimeoutNow(term, config.nodeId(), log.lastIndex())));
+            leaseRevoked = true;
+            out.add(new OutgoingMessage(
+                    transferTarget, new Message.TimeoutNow(term, config.nodeId(), log.lastIndex())));
         }
     }
 }

@@ -11,9 +11,9 @@ import java.util.function.Predicate;
  */
 final class MemberHistory {
     /** The configurations, keyed by the log index at which each takes effect. The first one is always committed. */
-    private final TreeMap<Long, Members> from = new TreeMap<>();
+    private final TreeMap<Long, Members> byIndex = new TreeMap<>();
 
-    private final Members founders;
+    private final Members initialMembers;
 
     // The latest configuration is cached because every message and every event-loop iteration reads it.
     private Members latest;
@@ -24,9 +24,9 @@ final class MemberHistory {
      *
      * @param initialMembers the configuration to use while neither the log nor the applied state contains one
      */
-    MemberHistory(Members founders) {
-        this.founders = founders;
-        put(0, founders);
+    MemberHistory(Members initialMembers) {
+        this.initialMembers = initialMembers;
+        put(0, initialMembers);
     }
 
     /** Returns the current membership configuration, which may be uncommitted. */
@@ -45,12 +45,12 @@ final class MemberHistory {
      * @param index must not be below the last applied index, because earlier configurations are discarded
      */
     Members at(long index) {
-        return index >= latestIndex ? latest : from.floorEntry(index).getValue();
+        return index >= latestIndex ? latest : byIndex.floorEntry(index).getValue();
     }
 
     /** Returns true if the configuration in effect at {@code index}, or any later one, matches the predicate. */
-    boolean anySince(long index, Predicate<Members> wanted) {
-        return from.tailMap(from.floorKey(index)).values().stream().anyMatch(wanted);
+    boolean anyMatchSince(long index, Predicate<Members> predicate) {
+        return byIndex.tailMap(byIndex.floorKey(index)).values().stream().anyMatch(predicate);
     }
 
     void append(Entry entry) {
@@ -61,14 +61,14 @@ final class MemberHistory {
 
     void truncateFrom(long index) {
         if (index <= latestIndex) {
-            from.tailMap(index, true).clear();
-            findLatest();
+            byIndex.tailMap(index, true).clear();
+            refreshLatest();
         }
     }
 
     /** Discards the configurations older than the one in effect at {@code index}, which must be committed. */
     void dropBefore(long index) {
-        from.headMap(from.floorKey(index)).clear();
+        byIndex.headMap(byIndex.floorKey(index)).clear();
     }
 
     /**
@@ -76,19 +76,19 @@ final class MemberHistory {
      *
      * @param members the configuration as of {@code index}, or null to use the initial configuration
      */
-    void startAt(long index, Members members) {
-        from.headMap(index, true).clear();
-        from.put(index, members == null ? founders : members);
-        findLatest();
+    void resetUpTo(long index, Members members) {
+        byIndex.headMap(index, true).clear();
+        byIndex.put(index, members == null ? initialMembers : members);
+        refreshLatest();
     }
 
     private void put(long index, Members members) {
-        from.put(index, members);
-        findLatest();
+        byIndex.put(index, members);
+        refreshLatest();
     }
 
-    private void findLatest() {
-        Map.Entry<Long, Members> last = from.lastEntry();
+    private void refreshLatest() {
+        Map.Entry<Long, Members> last = byIndex.lastEntry();
         latestIndex = last.getKey();
         latest = last.getValue();
     }

@@ -27,7 +27,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      *
      * @param replicaId an id that no other replica of the group has had on this node; 0 for the group's initial members
      */
-    public record Member(int nodeId, long replica) {}
+    public record Member(int nodeId, long replicaId) {}
 
     public Members {
         voters = sorted(voters);
@@ -51,9 +51,9 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      *
      * @throws IllegalArgumentException if the node is already a member; a lost replica must be removed first
      */
-    public Members adding(int nodeId, long replica) {
-        check(!nodeIds().contains(nodeId), nodeId, "is a member already");
-        return new Members(voters, outgoing, with(learners, new Member(nodeId, replica)));
+    public Members withLearner(int nodeId, long replicaId) {
+        checkChange(!nodeIds().contains(nodeId), nodeId, "is a member already");
+        return new Members(voters, outgoing, with(learners, new Member(nodeId, replicaId)));
     }
 
     /**
@@ -61,9 +61,9 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      *
      * @throws IllegalArgumentException if the node is not a learner
      */
-    public Members promoting(int nodeId) {
-        Member learner = of(learners, nodeId);
-        check(learner != null, nodeId, "is no learner");
+    public Members withPromoted(int nodeId) {
+        Member learner = findByNodeId(learners, nodeId);
+        checkChange(learner != null, nodeId, "is no learner");
         return new Members(with(voters, learner), outgoing, without(learners, nodeId));
     }
 
@@ -72,9 +72,10 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      *
      * @throws IllegalArgumentException if the node is not a member, or is the last voter
      */
-    public Members removing(int nodeId) {
-        check(of(voters, nodeId) != null || of(learners, nodeId) != null, nodeId, "is no member");
-        check(!without(voters, nodeId).isEmpty(), nodeId, "is the last voter");
+    public Members withoutMember(int nodeId) {
+        checkChange(
+                findByNodeId(voters, nodeId) != null || findByNodeId(learners, nodeId) != null, nodeId, "is no member");
+        checkChange(!without(voters, nodeId).isEmpty(), nodeId, "is the last voter");
         return new Members(without(voters, nodeId), outgoing, without(learners, nodeId));
     }
 
@@ -85,40 +86,40 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      *
      * @return a configuration equal to this one if the target has been reached
      */
-    public Members stepTowards(List<Member> wanted) {
-        Members left = new Members(notLost(voters, wanted), outgoing, notLost(learners, wanted));
-        if (!left.equals(this)) {
-            return left.voters.isEmpty() ? this : left;
+    public Members nextStepToward(List<Member> target) {
+        Members survivors = new Members(withoutReplaced(voters, target), outgoing, withoutReplaced(learners, target));
+        if (!survivors.equals(this)) {
+            return survivors.voters.isEmpty() ? this : survivors;
         }
-        List<Member> learning = new ArrayList<>(wanted);
-        learning.removeAll(voters);
-        Members taught = new Members(voters, outgoing, learning);
-        return taught.equals(this) ? new Members(wanted, outgoing, List.of()) : taught;
+        List<Member> missing = new ArrayList<>(target);
+        missing.removeAll(voters);
+        Members withLearners = new Members(voters, outgoing, missing);
+        return withLearners.equals(this) ? new Members(target, outgoing, List.of()) : withLearners;
     }
 
     /** Returns the members except those whose node has a different replica in {@code target}. */
-    private static List<Member> notLost(List<Member> members, List<Member> wanted) {
+    private static List<Member> withoutReplaced(List<Member> members, List<Member> target) {
         return members.stream()
-                .filter(member -> wanted.contains(member) || of(wanted, member.nodeId()) == null)
+                .filter(member -> target.contains(member) || findByNodeId(target, member.nodeId()) == null)
                 .toList();
     }
 
-    private static void check(boolean isPossible, int nodeId, String why) {
+    private static void checkChange(boolean isPossible, int nodeId, String reason) {
         if (!isPossible) {
-            throw new IllegalArgumentException("node " + nodeId + " " + why);
+            throw new IllegalArgumentException("node " + nodeId + " " + reason);
         }
     }
 
-    private static Member of(List<Member> members, int nodeId) {
+    private static Member findByNodeId(List<Member> members, int nodeId) {
         return members.stream()
                 .filter(member -> member.nodeId() == nodeId)
                 .findFirst()
                 .orElse(null);
     }
 
-    private static List<Member> with(List<Member> members, Member one) {
+    private static List<Member> with(List<Member> members, Member added) {
         List<Member> all = new ArrayList<>(members);
-        all.add(one);
+        all.add(added);
         return all;
     }
 
@@ -132,17 +133,17 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      *
      * @throws IllegalArgumentException if a node would have two replicas during the transition
      */
-    Members towards(Members next) {
+    Members transitionTo(Members next) {
         Members step = next.voters.equals(voters) ? next : new Members(next.voters, voters, next.learners);
         for (Member old : step.outgoing) {
-            boolean isReplaced = !next.names(old) && next.nodeIds().contains(old.nodeId());
-            check(!isReplaced, old.nodeId(), "has to be removed first, and added when that is done");
+            boolean isReplaced = !next.contains(old) && next.nodeIds().contains(old.nodeId());
+            checkChange(!isReplaced, old.nodeId(), "has to be removed first, and added when that is done");
         }
         return step;
     }
 
     /** Returns the configuration that ends joint consensus, which is this one without the outgoing voters. */
-    Members settled() {
+    Members leaveJoint() {
         return new Members(voters, List.of(), learners);
     }
 
@@ -165,23 +166,23 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
     /** Returns the member on the given node, or null if there is none. */
     Member member(int nodeId) {
         for (List<Member> each : List.of(voters, outgoing, learners)) {
-            if (of(each, nodeId) != null) {
-                return of(each, nodeId);
+            if (findByNodeId(each, nodeId) != null) {
+                return findByNodeId(each, nodeId);
             }
         }
         return null;
     }
 
     /** Returns true if the node hosts a voter, including an outgoing voter of a joint configuration. */
-    public boolean votes(int nodeId) {
-        return of(voters, nodeId) != null || of(outgoing, nodeId) != null;
+    public boolean hasVoterOn(int nodeId) {
+        return findByNodeId(voters, nodeId) != null || findByNodeId(outgoing, nodeId) != null;
     }
 
     boolean isVoter(Member member) {
         return voters.contains(member) || outgoing.contains(member);
     }
 
-    boolean names(Member member) {
+    boolean contains(Member member) {
         return isVoter(member) || learners.contains(member);
     }
 
@@ -200,7 +201,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
         ByteBuffer bytes = ByteBuffer.allocate(3 * Integer.BYTES + count * MEMBER_BYTES);
         for (List<Member> each : List.of(voters, outgoing, learners)) {
             bytes.putInt(each.size());
-            each.forEach(member -> bytes.putInt(member.nodeId()).putLong(member.replica()));
+            each.forEach(member -> bytes.putInt(member.nodeId()).putLong(member.replicaId()));
         }
         return bytes.array();
     }
@@ -213,7 +214,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
     public static Members of(byte[] bytes) {
         try {
             ByteBuffer in = ByteBuffer.wrap(bytes);
-            Members members = new Members(read(in), read(in), read(in));
+            Members members = new Members(readMemberList(in), readMemberList(in), readMemberList(in));
             if (!in.hasRemaining()) {
                 return members;
             }
@@ -223,9 +224,9 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
         throw new IllegalArgumentException("not the members of a group: " + bytes.length + " bytes");
     }
 
-    private static List<Member> read(ByteBuffer in) {
+    private static List<Member> readMemberList(ByteBuffer in) {
         List<Member> members = new ArrayList<>();
-        for (int left = in.getInt(); left != 0; left--) {
+        for (int remaining = in.getInt(); remaining != 0; remaining--) {
             members.add(new Member(in.getInt(), in.getLong()));
         }
         return members;
@@ -237,11 +238,11 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      */
     @Override
     public String toString() {
-        String after = text(voters) + (learners.isEmpty() ? "" : "+" + text(learners));
-        return isJoint() ? text(outgoing) + ">" + after : after;
+        String after = formatNodeIds(voters) + (learners.isEmpty() ? "" : "+" + formatNodeIds(learners));
+        return isJoint() ? formatNodeIds(outgoing) + ">" + after : after;
     }
 
-    private static String text(List<Member> members) {
+    private static String formatNodeIds(List<Member> members) {
         return String.join(
                 ",",
                 members.stream()

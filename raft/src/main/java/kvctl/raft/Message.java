@@ -78,8 +78,8 @@ public sealed interface Message {
             long conflictTerm,
             long conflictIndex,
             long round,
-            boolean counts,
-            long refusesVotesMs)
+            boolean countsInQuorum,
+            long voteRefusalMs)
             implements Message {}
 
     /**
@@ -110,7 +110,7 @@ public sealed interface Message {
      * @param nextOffset the offset of the first byte that the follower still needs; 0 requests a restart of the
      *     transfer
      */
-    record InstallSnapshotReply(long term, long transferId, long nextOffset, long round, boolean counts)
+    record InstallSnapshotReply(long term, long transferId, long nextOffset, long round, boolean countsInQuorum)
             implements Message {}
 
     /**

@@ -6,7 +6,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
-import kvctl.raft.Ready.Outgoing;
+import kvctl.raft.Ready.OutgoingMessage;
 
 /**
  * Drives all Raft replicas of one node (multi-Raft) and is the only class that orders their side effects. Each
@@ -28,7 +28,7 @@ public final class MultiRaft {
      * The limit on concurrent outgoing snapshots across all groups. Each one pins the memtable that was current when it
      * was opened (HAZARDS A1).
      */
-    private static final int MOST_SNAPSHOTS = 4;
+    private static final int MAX_OUTGOING_SNAPSHOTS = 4;
 
     private final int nodeId;
     private final Store store;
@@ -43,8 +43,8 @@ public final class MultiRaft {
     }
 
     /** Starts this node's replica of a group from its persisted state. */
-    public void add(int groupId, RaftConfig config, StateMachine machine, RandomGenerator random, long nowMs) {
-        add(groupId, config, machine, random, random::nextInt, nowMs);
+    public void addGroup(int groupId, RaftConfig config, StateMachine machine, RandomGenerator random, long nowMs) {
+        addGroup(groupId, config, machine, random, random::nextInt, nowMs);
     }
 
     /**
@@ -52,19 +52,23 @@ public final class MultiRaft {
      *
      * @param jitter may be shared with other groups
      */
-    public void add(
+    public void addGroup(
             int groupId,
             RaftConfig config,
             StateMachine machine,
             RandomGenerator random,
-            ElectionJitter lot,
+            ElectionJitter jitter,
             long nowMs) {
         Invariant.check(config.nodeId() == nodeId, "a replica of this node", config.nodeId(), nodeId);
-        Store.Restored restored = store.restore(groupId);
-        boolean began = config.voters().contains(nodeId);
-        Invariant.check(began || restored.replica() != 0, "a replica that joins a group has a number", groupId, nodeId);
-        Raft raft = new Raft(groupId, config, restored, machine.lastApplied(), lot, nowMs);
-        WaitingReads reads = new WaitingReads(raft, config, machine, random);
+        Store.RestoredState restored = store.restore(groupId);
+        boolean isInitialMember = config.voters().contains(nodeId);
+        Invariant.check(
+                isInitialMember || restored.replicaId() != 0,
+                "a replica that joins a group has a number",
+                groupId,
+                nodeId);
+        Raft raft = new Raft(groupId, config, restored, machine.lastApplied(), jitter, nowMs);
+        ReadCoordinator reads = new ReadCoordinator(raft, config, machine, random);
         replicas.put(groupId, new Replica(groupId, config, raft, machine, store, reads));
     }
 
@@ -72,7 +76,7 @@ public final class MultiRaft {
      * Stops this node's replica of a group and fails its pending proposals and reads. Call this only between event-loop
      * iterations.
      */
-    public void remove(int groupId) {
+    public void removeGroup(int groupId) {
         Replica replica = replicas.remove(groupId);
         if (replica != null) {
             replica.stop();
@@ -93,12 +97,12 @@ public final class MultiRaft {
     }
 
     /** Proposes a command. The callback completes once the command is applied, or fails with the reason. */
-    public void propose(int groupId, byte[] command, CompletionCallback waiter) {
+    public void propose(int groupId, byte[] command, CompletionCallback callback) {
         Replica replica = replicas.get(groupId);
         if (replica == null) {
-            waiter.failed(CompletionCallback.Failure.NOT_LEADER);
+            callback.onFailure(CompletionCallback.Failure.NOT_LEADER);
         } else {
-            replica.propose(command, waiter);
+            replica.propose(command, callback);
         }
     }
 
@@ -108,12 +112,12 @@ public final class MultiRaft {
      * replica without it becomes leader. A new leader that has not yet applied all entries of earlier terms falls back
      * to the behavior of {@link #propose}.
      */
-    public void accept(int groupId, byte[] command, CompletionCallback waiter) {
+    public void proposeWithLeaderAck(int groupId, byte[] command, CompletionCallback callback) {
         Replica replica = replicas.get(groupId);
         if (replica == null) {
-            waiter.failed(CompletionCallback.Failure.NOT_LEADER);
+            callback.onFailure(CompletionCallback.Failure.NOT_LEADER);
         } else {
-            replica.accept(command, waiter);
+            replica.proposeWithLeaderAck(command, callback);
         }
     }
 
@@ -121,12 +125,12 @@ public final class MultiRaft {
      * Requests a linearizable read on the leader. The callback completes once the group's state machine may be read, or
      * fails with the reason.
      */
-    public void read(int groupId, CompletionCallback waiter) {
+    public void read(int groupId, CompletionCallback callback) {
         Replica replica = replicas.get(groupId);
         if (replica == null) {
-            waiter.failed(CompletionCallback.Failure.NOT_LEADER);
+            callback.onFailure(CompletionCallback.Failure.NOT_LEADER);
         } else {
-            replica.reads.atLeader(waiter);
+            replica.reads.readOnLeader(callback);
         }
     }
 
@@ -134,12 +138,12 @@ public final class MultiRaft {
      * Requests a linearizable read like {@link #read}, but also works on a follower, which obtains a read index from
      * its leader.
      */
-    public void readHere(int groupId, CompletionCallback waiter) {
+    public void readOnAnyReplica(int groupId, CompletionCallback callback) {
         Replica replica = replicas.get(groupId);
         if (replica == null) {
-            waiter.failed(CompletionCallback.Failure.TOO_OLD);
+            callback.onFailure(CompletionCallback.Failure.TOO_OLD);
         } else {
-            replica.readHere(waiter);
+            replica.readOnAnyReplica(callback);
         }
     }
 
@@ -152,23 +156,23 @@ public final class MultiRaft {
      *     (HAZARDS C7)
      * @return false if the lease is not valid or too many reads are pending; the callback is then not used
      */
-    public boolean readUnderLease(int groupId, CompletionCallback waiter, long nowMs) {
+    public boolean readUnderLease(int groupId, CompletionCallback callback, long nowMs) {
         Replica replica = replicas.get(groupId);
-        return replica != null && replica.reads.underLease(waiter, nowMs);
+        return replica != null && replica.reads.tryReadUnderLease(callback, nowMs);
     }
 
     /** Returns how fresh the group's local state machine is, or null if this node has no replica of the group. */
-    public ReadFreshness recency(int groupId, long nowMs) {
+    public ReadFreshness readFreshness(int groupId, long nowMs) {
         Replica replica = replicas.get(groupId);
-        return replica == null ? null : replica.reads.recency(nowMs);
+        return replica == null ? null : replica.reads.readFreshness(nowMs);
     }
 
     /**
      * Reports time that has passed, or may have passed, without being counted in {@code nowMs}, such as a process
      * pause. Leases and data ages include this time (HAZARDS C7).
      */
-    public void skip(long ms) {
-        replicas.values().forEach(replica -> replica.raft.skip(ms));
+    public void addSkippedTime(long ms) {
+        replicas.values().forEach(replica -> replica.raft.addSkippedTime(ms));
     }
 
     /**
@@ -188,7 +192,7 @@ public final class MultiRaft {
      *
      * @return false if the replica is not a follower that is eligible to become leader
      */
-    public boolean campaign(int groupId, long nowMs) {
+    public boolean forceElection(int groupId, long nowMs) {
         Raft raft = replicas.get(groupId).raft;
         long term = raft.currentTerm();
         raft.receive(nodeId, new Message.TimeoutNow(term, nodeId, raft.log.lastIndex()), nowMs);
@@ -199,9 +203,9 @@ public final class MultiRaft {
      * Returns true if a leader on this node has committed entries since it last sent a message. Its followers would
      * learn of those commits only from the next heartbeat.
      */
-    public boolean hasUntoldCommits() {
+    public boolean hasUnannouncedCommits() {
         for (Replica replica : replicas.values()) {
-            if (replica.hasUntoldCommits()) {
+            if (replica.hasUnannouncedCommits()) {
                 return true;
             }
         }
@@ -209,10 +213,10 @@ public final class MultiRaft {
     }
 
     /** Makes every leader with unannounced commits send its next heartbeat in the current event-loop iteration. */
-    public void tellCommits(long nowMs) {
+    public void announceCommits(long nowMs) {
         for (Replica replica : replicas.values()) {
-            if (replica.hasUntoldCommits()) {
-                replica.raft.leadership().heartbeatDueMs = nowMs;
+            if (replica.hasUnannouncedCommits()) {
+                replica.raft.leaderState().heartbeatDueMs = nowMs;
             }
         }
     }
@@ -232,12 +236,12 @@ public final class MultiRaft {
      * @throws IllegalArgumentException if the change is not valid for the current configuration; the message gives the
      *     reason
      */
-    public void change(int groupId, UnaryOperator<Members> change, CompletionCallback waiter, long nowMs) {
+    public void changeMembers(int groupId, UnaryOperator<Members> change, CompletionCallback callback, long nowMs) {
         Replica replica = replicas.get(groupId);
         if (replica == null) {
-            waiter.failed(CompletionCallback.Failure.NOT_LEADER);
+            callback.onFailure(CompletionCallback.Failure.NOT_LEADER);
         } else {
-            replica.change(change, waiter, nowMs);
+            replica.changeMembers(change, callback, nowMs);
         }
     }
 
@@ -245,9 +249,9 @@ public final class MultiRaft {
      * Returns the availability risks of passing {@code change} to {@link #changeMembers}, so that the caller can decide
      * whether to proceed. The result is empty unless this node is the group's leader.
      */
-    public Set<MembershipRisk> risks(int groupId, UnaryOperator<Members> change, long nowMs) {
+    public Set<MembershipRisk> assessRisks(int groupId, UnaryOperator<Members> change, long nowMs) {
         Replica replica = replicas.get(groupId);
-        return replica == null ? Set.of() : replica.risks(change, nowMs);
+        return replica == null ? Set.of() : replica.assessRisks(change, nowMs);
     }
 
     // --- event-loop iteration ---
@@ -257,13 +261,15 @@ public final class MultiRaft {
         saves.clear();
         for (Replica replica : replicas.values()) {
             replica.raft.tick(nowMs);
-            replica.ready = replica.raft.ready(nowMs);
-            replica.reads.ask(replica.ready, nowMs);
-            send(replica, replica.ready.early());
-            for (Ready.ChunkWanted wanted : replica.ready.chunks()) {
-                Message chunk = replica.sendsTo(wanted.to()) || !sendsMany() ? replica.chunk(wanted) : null;
+            replica.ready = replica.raft.collectReady(nowMs);
+            replica.reads.prepareFollowerReads(replica.ready, nowMs);
+            send(replica, replica.ready.beforeSave());
+            for (Ready.ChunkRequest request : replica.ready.chunks()) {
+                Message chunk = replica.hasOutgoingSnapshot(request.to()) || !isSnapshotLimitReached()
+                        ? replica.nextSnapshotMessage(request)
+                        : null;
                 if (chunk != null) {
-                    outbox.send(replica.groupId, wanted.to(), chunk);
+                    outbox.send(replica.groupId, request.to(), chunk);
                 }
             }
             if (replica.ready.save() != null) {
@@ -272,22 +278,25 @@ public final class MultiRaft {
         }
     }
 
-    private boolean sendsMany() {
-        return replicas.values().stream().mapToLong(Replica::snapshotsSent).sum() >= MOST_SNAPSHOTS;
+    private boolean isSnapshotLimitReached() {
+        return replicas.values().stream()
+                        .mapToLong(Replica::activeSnapshotCount)
+                        .sum()
+                >= MAX_OUTGOING_SNAPSHOTS;
     }
 
     /** Returns true if {@link #save} will write to disk in this iteration. */
-    public boolean hasSaves() {
-        boolean hasSaves = !saves.isEmpty();
+    public boolean hasUnsavedState() {
+        boolean unsaved = !saves.isEmpty();
         for (Replica replica : replicas.values()) {
-            hasSaves |= replica.recovering;
+            unsaved |= replica.finishingRecovery;
         }
-        return hasSaves;
+        return unsaved;
     }
 
     /** Persists the hard state, log entries and snapshots of all groups that the rest of this iteration depends on. */
     public void save() {
-        if (hasSaves()) {
+        if (hasUnsavedState()) {
             store.save(saves);
         }
     }
@@ -295,46 +304,46 @@ public final class MultiRaft {
     /** Sends the messages that had to wait for the disk write, applies committed entries and completes callbacks. */
     public void finish(long nowMs) {
         for (Replica replica : replicas.values()) {
-            if (replica.ready.save() != null && replica.ready.save().install() != null) {
-                replica.takeMembers();
+            if (replica.ready.save() != null && replica.ready.save().snapshot() != null) {
+                replica.loadMembers();
             }
-            replica.raft.saved();
-            send(replica, replica.ready.late());
-            if (replica.recovering) {
-                replica.recovering = false;
-                replica.raft.standing.countAgain();
-            } else if (replica.raft.hasCaughtUp()) {
+            replica.raft.onSaved();
+            send(replica, replica.ready.afterSave());
+            if (replica.finishingRecovery) {
+                replica.finishingRecovery = false;
+                replica.raft.eligibility.finishRecovery();
+            } else if (replica.raft.canFinishRecovery()) {
                 // Persist the end of recovery first. Otherwise a crash would put the replica back into recovery,
                 // possibly at the same time as another replica.
-                replica.recovering = true;
-                store.recovered(replica.groupId);
+                replica.finishingRecovery = true;
+                store.markRecovered(replica.groupId);
             }
         }
-        apply();
+        applyCommittedEntries();
         for (Replica replica : replicas.values()) {
-            replica.answerWaiters();
-            replica.closeTransfers(nowMs);
-            replica.compact();
+            replica.completeCallbacks();
+            replica.closeStaleSnapshots(nowMs);
+            replica.maybeCompactLog();
         }
     }
 
-    private void apply() {
+    private void applyCommittedEntries() {
         List<Replica> applying = new ArrayList<>();
         for (Replica replica : replicas.values()) {
-            if (replica.hasCommitted()) {
+            if (replica.hasEntriesToApply()) {
                 applying.add(replica);
             }
         }
         if (applying.isEmpty()) {
             return;
         }
-        List<Runnable> answers = new ArrayList<>();
-        store.apply(() -> applying.forEach(replica -> answers.addAll(replica.apply())));
-        answers.forEach(Runnable::run);
+        List<Runnable> completions = new ArrayList<>();
+        store.applyAtomically(() -> applying.forEach(replica -> completions.addAll(replica.applyCommittedEntries())));
+        completions.forEach(Runnable::run);
     }
 
-    private void send(Replica replica, List<Outgoing> messages) {
-        for (Outgoing outgoing : messages) {
+    private void send(Replica replica, List<OutgoingMessage> messages) {
+        for (OutgoingMessage outgoing : messages) {
             outbox.send(replica.groupId, outgoing.to(), outgoing.message());
         }
     }
@@ -343,10 +352,10 @@ public final class MultiRaft {
     public long nextDeadlineMs() {
         long deadlineMs = Long.MAX_VALUE;
         for (Replica replica : replicas.values()) {
-            long own = replica.hasMore()
+            long replicaDeadlineMs = replica.hasPendingWork()
                     ? Long.MIN_VALUE
-                    : Math.min(replica.raft.nextDeadlineMs(), replica.reads.nextMs());
-            deadlineMs = Math.min(deadlineMs, own);
+                    : Math.min(replica.raft.nextDeadlineMs(), replica.reads.nextDeadlineMs());
+            deadlineMs = Math.min(deadlineMs, replicaDeadlineMs);
         }
         return deadlineMs;
     }
@@ -355,8 +364,8 @@ public final class MultiRaft {
      * Discards all partially received snapshots, whose leaders will be asked to restart the transfers. Call this only
      * between event-loop iterations.
      */
-    public void dropReceived() {
-        replicas.values().forEach(Replica::dropReceived);
+    public void abortIncomingSnapshots() {
+        replicas.values().forEach(Replica::abortIncomingSnapshot);
     }
 
     /** Fails all pending proposals and reads. No callback is invoked afterwards (HAZARDS A9). */
@@ -365,7 +374,7 @@ public final class MultiRaft {
     }
 
     /** Returns the ids of the groups that have a replica on this node, in ascending order. */
-    public List<Integer> groups() {
+    public List<Integer> groupIds() {
         return List.copyOf(replicas.keySet());
     }
 
@@ -375,27 +384,27 @@ public final class MultiRaft {
      */
     public int leaderId(int groupId) {
         Replica replica = replicas.get(groupId);
-        return replica == null ? HardState.NOBODY : replica.raft.leaderId();
+        return replica == null ? HardState.NO_NODE : replica.raft.leaderId();
     }
 
     /**
      * Returns true if this node is the group's leader and has applied an entry of its own term, and therefore all
      * entries from earlier terms.
      */
-    public boolean isSettled(int groupId) {
+    public boolean isLeaderReady(int groupId) {
         Replica replica = replicas.get(groupId);
-        return replica != null && replica.isSettled();
+        return replica != null && replica.isLeaderReady();
     }
 
     /** Returns the last {@code maxCount} runs of consecutive same-term entries in the group's log, oldest first. */
-    public List<RaftStatus.Stretch> stretches(int groupId, int most) {
-        return replicas.get(groupId).raft.log.stretches(most);
+    public List<RaftStatus.TermRun> lastTermRuns(int groupId, int maxCount) {
+        return replicas.get(groupId).raft.log.lastTermRuns(maxCount);
     }
 
     /** Returns the last {@code maxCount} entries of the group's log, oldest first. */
-    public List<Entry> lastEntries(int groupId, int most) {
+    public List<Entry> lastEntries(int groupId, int maxCount) {
         RaftLog log = replicas.get(groupId).raft.log;
-        return log.slice(Math.max(log.firstIndex(), log.lastIndex() - most + 1), log.lastIndex(), Long.MAX_VALUE);
+        return log.slice(Math.max(log.firstIndex(), log.lastIndex() - maxCount + 1), log.lastIndex(), Long.MAX_VALUE);
     }
 
     /** Returns a copy of the current Raft state of the group's local replica. */

@@ -19,10 +19,10 @@ final class Progress {
         SNAPSHOT
     }
 
-    private record Inflight(long lastIndex, long bytes) {}
+    private record InflightAppend(long lastIndex, long bytes) {}
 
     final int nodeId;
-    private final ArrayDeque<Inflight> inflight = new ArrayDeque<>();
+    private final ArrayDeque<InflightAppend> inflight = new ArrayDeque<>();
     private long inflightBytes;
     Mode mode = Mode.PROBE;
     long nextIndex;
@@ -41,24 +41,24 @@ final class Progress {
      * How long the follower refuses to vote after hearing from the leader, or 0 until its first
      * {@link Message.AppendEntriesReply}.
      */
-    long refusesVotesMs;
+    long voteRefusalMs;
     /** The time of the follower's last reply in this term. */
     long lastContactMs;
     /**
      * True while a probe or snapshot chunk is in flight. The next one is sent once the follower replies to it or to a
      * later message.
      */
-    boolean waiting;
+    boolean awaitingReply;
     /**
      * False while the follower reports that it must not count toward quorums, for example because it is recovering
      * (HAZARDS D4).
      */
-    boolean counts = true;
+    boolean reportedEligible = true;
     /**
      * The match index that a follower that lost acknowledged entries must reach before it counts toward quorums again
      * (HAZARDS S7).
      */
-    long countsFromIndex;
+    long eligibleFromIndex;
     /**
      * The id of the snapshot transfer in progress, or 0 if there is none. {@link #transferOffset} is the first byte
      * that the follower still needs.
@@ -73,7 +73,7 @@ final class Progress {
 
     private long chunkSentMs;
     /** The heartbeat round in which the last probe or snapshot chunk was sent. */
-    long askedRound;
+    long requestRound;
 
     Progress(int nodeId, long nextIndex, long nowMs) {
         this.nodeId = nodeId;
@@ -85,36 +85,36 @@ final class Progress {
      * Returns false if the follower is recovering or was found to have lost entries. It then counts toward no quorum
      * until it has caught up.
      */
-    boolean countsInQuorums() {
-        return counts && matchIndex >= countsFromIndex;
+    boolean countsInQuorum() {
+        return reportedEligible && matchIndex >= eligibleFromIndex;
     }
 
     /** Returns true if the follower counts toward quorums and has replied within an election timeout. */
-    boolean hears(long nowMs, RaftConfig config) {
-        return countsInQuorums() && answers(nowMs, config);
+    boolean isActiveInQuorum(long nowMs, RaftConfig config) {
+        return countsInQuorum() && isResponsive(nowMs, config);
     }
 
     /** Returns the follower's match index for commit decisions, which is 0 while it does not count toward quorums. */
-    long countedMatch() {
-        return countsInQuorums() ? matchIndex : 0;
+    long quorumMatchIndex() {
+        return countsInQuorum() ? matchIndex : 0;
     }
 
     /**
      * Resets the match index after the follower reports that it lost acknowledged entries, and excludes it from quorums
      * until it reaches {@code leaderLastIndex} (HAZARDS S7).
      */
-    void forgot(long leaderLastIndex) {
+    void onEntriesLost(long leaderLastIndex) {
         matchIndex = 0;
-        countsFromIndex = leaderLastIndex;
+        eligibleFromIndex = leaderLastIndex;
     }
 
-    boolean windowFull(RaftConfig.Limits limits) {
-        return inflight.size() >= limits.inflightMessages() || inflightBytes >= limits.inflightBytes();
+    boolean isInflightWindowFull(RaftConfig.Limits limits) {
+        return inflight.size() >= limits.maxInflightMessages() || inflightBytes >= limits.maxInflightBytes();
     }
 
-    void sent(long lastIndex, long bytes) {
+    void onEntriesSent(long lastIndex, long bytes) {
         nextIndex = lastIndex + 1;
-        inflight.add(new Inflight(lastIndex, bytes));
+        inflight.add(new InflightAppend(lastIndex, bytes));
         inflightBytes += bytes;
     }
 
@@ -122,7 +122,7 @@ final class Progress {
      * Records that the follower's log matches the leader's up to {@code index}, and frees the in-flight window up to
      * there.
      */
-    void matched(long index) {
+    void updateMatchIndex(long index) {
         matchIndex = Math.max(matchIndex, index);
         nextIndex = Math.max(nextIndex, matchIndex + 1);
         while (!inflight.isEmpty() && inflight.peek().lastIndex() <= matchIndex) {
@@ -130,18 +130,18 @@ final class Progress {
         }
     }
 
-    void probeFrom(long index) {
-        become(Mode.PROBE);
+    void becomeProbe(long index) {
+        resetMode(Mode.PROBE);
         nextIndex = Math.max(index, matchIndex + 1);
     }
 
-    void replicate() {
-        become(Mode.REPLICATE);
+    void becomeReplicate() {
+        resetMode(Mode.REPLICATE);
         nextIndex = matchIndex + 1;
     }
 
-    void sendSnapshot(long newTransferId) {
-        become(Mode.SNAPSHOT);
+    void becomeSnapshot(long newTransferId) {
+        resetMode(Mode.SNAPSHOT);
         transferId = newTransferId;
     }
 
@@ -149,28 +149,28 @@ final class Progress {
      * Returns true if the follower is responsive and has either requested the next snapshot chunk or left the last one
      * unacknowledged for an election timeout.
      */
-    boolean chunkIsDue(long nowMs, RaftConfig config) {
-        return answers(nowMs, config) && (!waiting || nowMs - chunkSentMs >= config.electionTimeoutMinMs());
+    boolean isChunkDue(long nowMs, RaftConfig config) {
+        return isResponsive(nowMs, config) && (!awaitingReply || nowMs - chunkSentMs >= config.electionTimeoutMinMs());
     }
 
     /** Returns true if the follower has replied within an election timeout. */
-    boolean answers(long nowMs, RaftConfig config) {
+    boolean isResponsive(long nowMs, RaftConfig config) {
         return nowMs - lastContactMs < config.electionTimeoutMaxMs();
     }
 
-    void chunkSent(long nowMs, long round) {
-        asked(round);
+    void onChunkSent(long nowMs, long round) {
+        markAwaitingReply(round);
         chunkSentMs = nowMs;
     }
 
-    void asked(long round) {
-        waiting = true;
-        askedRound = round;
+    void markAwaitingReply(long round) {
+        awaitingReply = true;
+        requestRound = round;
     }
 
-    private void become(Mode newMode) {
+    private void resetMode(Mode newMode) {
         mode = newMode;
-        waiting = false;
+        awaitingReply = false;
         inflight.clear();
         inflightBytes = 0;
         transferId = 0;

@@ -26,35 +26,35 @@ record Quorum(List<Integer> voters, List<Integer> outgoing) {
     }
 
     /** Returns true if the voters that match {@code agrees} form a quorum. */
-    boolean reached(IntPredicate yes) {
-        return majority(voters, yes) && (outgoing.isEmpty() || majority(outgoing, yes));
+    boolean isReached(IntPredicate agrees) {
+        return hasMajority(voters, agrees) && (outgoing.isEmpty() || hasMajority(outgoing, agrees));
     }
 
     /** Returns true if the voters that do not match {@code rejects} are too few to form a quorum. */
-    boolean lost(IntPredicate no) {
-        return !reached(nodeId -> !no.test(nodeId));
+    boolean isImpossible(IntPredicate rejects) {
+        return !isReached(nodeId -> !rejects.test(nodeId));
     }
 
     /**
      * Returns the highest value that a quorum of voters has reached, such as the highest log index replicated on a
      * majority.
      */
-    long reachedValue(IntToLongFunction value) {
-        long reached = majorityValue(voters, value);
-        return outgoing.isEmpty() ? reached : Math.min(reached, majorityValue(outgoing, value));
+    long highestQuorumValue(IntToLongFunction value) {
+        long reached = highestMajorityValue(voters, value);
+        return outgoing.isEmpty() ? reached : Math.min(reached, highestMajorityValue(outgoing, value));
     }
 
-    private static boolean majority(List<Integer> members, IntPredicate yes) {
+    private static boolean hasMajority(List<Integer> members, IntPredicate agrees) {
         int count = 0;
         for (int nodeId : members) {
-            if (yes.test(nodeId)) {
+            if (agrees.test(nodeId)) {
                 count++;
             }
         }
         return count > members.size() / 2;
     }
 
-    private static long majorityValue(List<Integer> members, IntToLongFunction value) {
+    private static long highestMajorityValue(List<Integer> members, IntToLongFunction value) {
         long[] values = new long[members.size()];
         for (int i = 0; i < values.length; i++) {
             values[i] = value.applyAsLong(members.get(i));

@@ -13,8 +13,8 @@ import kvctl.raft.Message.RequestVote;
 import kvctl.raft.Message.RequestVoteReply;
 import kvctl.raft.Message.TimeoutNow;
 import kvctl.raft.RaftStatus.Role;
-import kvctl.raft.Ready.ChunkWanted;
-import kvctl.raft.Ready.Outgoing;
+import kvctl.raft.Ready.ChunkRequest;
+import kvctl.raft.Ready.OutgoingMessage;
 
 /**
  * The Raft algorithm (paper, Figure 2) for one replica of one group, implemented as a state machine without I/O or
@@ -29,7 +29,7 @@ import kvctl.raft.Ready.Outgoing;
 final class Raft {
     private final int groupId;
     private final RaftConfig config;
-    private final ElectionTimer election;
+    private final ElectionTimer electionTimer;
 
     // Persistent state (Figure 2). It is saved before any message that depends on it is sent.
     private long currentTerm;
@@ -39,24 +39,24 @@ final class Raft {
     // Volatile state (Figure 2).
     private long commitIndex;
     private Role role = Role.FOLLOWER;
-    private int leaderId = HardState.NOBODY;
+    private int leaderId = HardState.NO_NODE;
     /**
      * The time until which this replica refuses to vote, so that a live leader is not deposed and can rely on its lease
      * (HAZARDS R10, C6).
      */
-    private long votesFromMs;
+    private long refuseVotesUntilMs;
 
-    private long heardMs = ReadFreshness.NEVER;
+    private long lastLeaderContactMs = ReadFreshness.NEVER;
     private long skippedMs;
 
     /** The votes received in the current election. Null unless this replica is a candidate or pre-candidate. */
-    private VoteTally ballot;
+    private VoteTally votes;
     /** The leader's volatile state. Null unless this replica is the leader. */
-    private LeaderState leadership;
+    private LeaderState leaderState;
 
-    final VoterEligibility standing;
+    final VoterEligibility eligibility;
     /** The index up to which the local log is known to match the log of the current term's leader. */
-    private long provenIndex;
+    private long verifiedIndex;
     /**
      * The commit index last reported by the leader. It exceeds {@link #commitIndex} while the local log is missing
      * committed entries.
@@ -66,36 +66,42 @@ final class Raft {
     // State from which the next Ready is built.
     private HardState savedHardState;
     private Store.LogStart newLogStart;
-    private StateMachine.Sink install;
-    private List<Outgoing> late = new ArrayList<>();
+    private StateMachine.SnapshotSink pendingSnapshot;
+    private List<OutgoingMessage> afterSave = new ArrayList<>();
 
     // Completed reads for ReadCoordinator to drain: those confirmed by a heartbeat round, and those that failed because
     // leadership was lost.
-    final List<LeaderState.Read> confirmedReads = new ArrayList<>();
+    final List<LeaderState.PendingRead> confirmedReads = new ArrayList<>();
     final List<CompletionCallback> failedReads = new ArrayList<>();
 
-    Raft(int groupId, RaftConfig config, Store.Restored restored, long lastApplied, ElectionJitter lot, long nowMs) {
+    Raft(
+            int groupId,
+            RaftConfig config,
+            Store.RestoredState restored,
+            long lastApplied,
+            ElectionJitter jitter,
+            long nowMs) {
         this.groupId = groupId;
         this.config = config;
-        this.election = new ElectionTimer(config, lot);
+        this.electionTimer = new ElectionTimer(config, jitter);
         // A recovering replica increments its term so that it accepts only leaders of later terms, whose logs contain
         // everything that it may have acknowledged. A delayed message from the old term's leader could report a shorter
         // log.
-        this.currentTerm = restored.hardState().currentTerm() + (restored.forgetful() ? 1 : 0);
+        this.currentTerm = restored.hardState().currentTerm() + (restored.recovering() ? 1 : 0);
         this.votedFor =
-                restored.forgetful() ? HardState.NOBODY : restored.hardState().votedFor();
+                restored.recovering() ? HardState.NO_NODE : restored.hardState().votedFor();
         this.savedHardState = restored.hardState();
-        Members founders = restored.replica() == 0 ? Members.of(config.voters()) : Members.UNKNOWN;
-        this.log = new RaftLog(restored.logStart(), restored.entries(), founders);
-        Members.Member self = new Members.Member(config.nodeId(), restored.replica());
-        this.standing = new VoterEligibility(log, self, restored.forgetful());
+        Members initialMembers = restored.replicaId() == 0 ? Members.of(config.voters()) : Members.UNKNOWN;
+        this.log = new RaftLog(restored.logStart(), restored.entries(), initialMembers);
+        Members.Member self = new Members.Member(config.nodeId(), restored.replicaId());
+        this.eligibility = new VoterEligibility(log, self, restored.recovering());
         Invariant.check(
                 lastApplied >= log.start().index(), "state covers the dropped log", lastApplied, log.firstIndex());
         Invariant.check(lastApplied <= log.lastIndex(), "state is not ahead of the log", lastApplied, log.lastIndex());
-        this.commitIndex = Math.max(lastApplied, Math.min(restored.committed(), log.lastIndex()));
+        this.commitIndex = Math.max(lastApplied, Math.min(restored.commitIndex(), log.lastIndex()));
         // The replica may have heard from a leader just before it restarted, so it refuses to vote at first, unless it
         // is still in term 0.
-        this.votesFromMs = savedHardState.currentTerm() == 0 ? nowMs : nowMs + config.electionTimeoutMinMs();
+        this.refuseVotesUntilMs = savedHardState.currentTerm() == 0 ? nowMs : nowMs + config.electionTimeoutMinMs();
         resetElectionTimer(nowMs);
     }
 
@@ -103,57 +109,57 @@ final class Raft {
 
     void receive(int from, Message message, long nowMs) {
         if (message instanceof PreVote preVote) {
-            preVoteAsked(from, preVote, nowMs);
+            handlePreVote(from, preVote, nowMs);
             return;
         }
-        if (message instanceof RequestVote request && !request.transfer() && hearsLeader(nowMs)) {
+        if (message instanceof RequestVote request && !request.transfer() && hasLiveLeader(nowMs)) {
             // Do not depose a live leader, and do not adopt the candidate's term either (thesis §4.2.3, HAZARDS R10).
             return;
         }
-        boolean termIsReal = !(message instanceof PreVoteReply reply && reply.voteGranted());
-        if (message.term() > currentTerm && termIsReal) {
+        boolean isSendersTerm = !(message instanceof PreVoteReply reply && reply.voteGranted());
+        if (message.term() > currentTerm && isSendersTerm) {
             becomeFollower(message.term(), nowMs);
         }
         if (message instanceof AppendEntries append) {
-            appendEntries(from, append, nowMs);
+            handleAppendEntries(from, append, nowMs);
         } else if (message instanceof AppendEntriesReply reply) {
-            appendAnswered(from, reply, nowMs);
+            handleAppendEntriesReply(from, reply, nowMs);
         } else if (message instanceof RequestVote request) {
-            voteAsked(from, request, nowMs);
+            handleRequestVote(from, request, nowMs);
         } else if (message instanceof RequestVoteReply reply) {
-            voteAnswered(from, reply, nowMs);
+            handleRequestVoteReply(from, reply, nowMs);
         } else if (message instanceof PreVoteReply reply) {
-            preVoteAnswered(from, reply, nowMs);
+            handlePreVoteReply(from, reply, nowMs);
         } else if (message instanceof InstallSnapshotReply reply) {
-            chunkAnswered(from, reply, nowMs);
+            handleInstallSnapshotReply(from, reply, nowMs);
         } else if (message instanceof TimeoutNow timeoutNow) {
-            timeoutNow(timeoutNow, nowMs);
-        } else if (message instanceof ReadIndex question && role == Role.LEADER && question.term() == currentTerm) {
-            leadership.asked(from, question.token());
+            handleTimeoutNow(timeoutNow, nowMs);
+        } else if (message instanceof ReadIndex readIndex && role == Role.LEADER && readIndex.term() == currentTerm) {
+            leaderState.handleReadIndex(from, readIndex.token());
         }
     }
 
     /** Fires the timers that are due: the election timeout on a follower or candidate, and CheckQuorum on a leader. */
     void tick(long nowMs) {
         if (role == Role.LEADER) {
-            if (!leadership.hearsQuorum(nowMs) || leadership.hasLeft(nowMs)) {
+            if (!leaderState.isQuorumActive(nowMs) || leaderState.shouldStepDownAfterRemoval(nowMs)) {
                 becomeFollower(currentTerm, nowMs);
             } else {
-                leadership.tick(commitIndex, nowMs);
+                leaderState.tick(commitIndex, nowMs);
             }
-        } else if (nowMs >= election.deadlineMs()) {
-            election.drawAnew();
-            if (!mayLead()) {
+        } else if (nowMs >= electionTimer.deadlineMs()) {
+            electionTimer.rerandomize();
+            if (!canCampaign()) {
                 resetElectionTimer(nowMs);
             } else {
-                campaign(nowMs);
+                startPreVote(nowMs);
             }
         }
     }
 
     /** Returns the time of the next heartbeat on a leader, or the election deadline otherwise. */
     long nextDeadlineMs() {
-        return role == Role.LEADER ? leadership.heartbeatDueMs : election.deadlineMs();
+        return role == Role.LEADER ? leaderState.heartbeatDueMs : electionTimer.deadlineMs();
     }
 
     /**
@@ -163,16 +169,16 @@ final class Raft {
     long propose(byte[] command) {
         Entry entry = Entry.command(log.lastIndex() + 1, currentTerm, command);
         log.append(entry);
-        leadership.appended(entry);
+        leaderState.onEntryAppended(entry);
         return entry.index();
     }
 
     /** Returns the reason why a proposal of the given size must be rejected now, or null if it can be accepted. */
-    CompletionCallback.Failure refusal(int bytes) {
+    CompletionCallback.Failure checkProposal(int bytes) {
         if (role != Role.LEADER) {
             return CompletionCallback.Failure.NOT_LEADER;
         }
-        return leadership.busy(bytes) ? CompletionCallback.Failure.TOO_BUSY : null;
+        return leaderState.shouldRejectProposal(bytes) ? CompletionCallback.Failure.TOO_BUSY : null;
     }
 
     /**
@@ -181,14 +187,14 @@ final class Raft {
      */
     void transferLeadership(int toNodeId, long nowMs) {
         if (role == Role.LEADER) {
-            leadership.transfer(toNodeId, nowMs);
+            leaderState.startLeadershipTransfer(toNodeId, nowMs);
         }
     }
 
     // --- membership (paper §6, thesis §4) ---
 
-    MemberHistory configurations() {
-        return log.configurations();
+    MemberHistory memberHistory() {
+        return log.memberHistory();
     }
 
     private Quorum quorum() {
@@ -199,19 +205,19 @@ final class Raft {
      * Returns true if this replica may start an election. It may not while a received snapshot is waiting to be saved,
      * because the membership is unknown until then.
      */
-    private boolean mayLead() {
-        return install == null && standing.mayLead(commitIndex);
+    private boolean canCampaign() {
+        return pendingSnapshot == null && eligibility.canCampaign(commitIndex);
     }
 
     // --- elections (paper §5.2, §5.4.1; thesis §9.6) ---
 
-    private void campaign(long nowMs) {
+    private void startPreVote(long nowMs) {
         role = Role.PRE_CANDIDATE;
-        leaderId = HardState.NOBODY;
-        ballot = new VoteTally();
-        ballot.add(config.nodeId(), true);
+        leaderId = HardState.NO_NODE;
+        votes = new VoteTally();
+        votes.recordVote(config.nodeId(), true);
         resetElectionTimer(nowMs);
-        if (ballot.won(quorum())) {
+        if (votes.hasWon(quorum())) {
             startElection(false, nowMs);
         } else {
             broadcast(new PreVote(currentTerm + 1, config.nodeId(), log.lastIndex(), log.lastTerm()));
@@ -220,73 +226,74 @@ final class Raft {
 
     private void startElection(boolean transfer, long nowMs) {
         role = Role.CANDIDATE;
-        leaderId = HardState.NOBODY;
+        leaderId = HardState.NO_NODE;
         enterTerm(currentTerm + 1, config.nodeId());
-        ballot = new VoteTally();
-        ballot.add(config.nodeId(), true);
+        votes = new VoteTally();
+        votes.recordVote(config.nodeId(), true);
         resetElectionTimer(nowMs);
-        if (ballot.won(quorum())) {
+        if (votes.hasWon(quorum())) {
             becomeLeader(nowMs);
         } else {
             broadcast(new RequestVote(currentTerm, config.nodeId(), log.lastIndex(), log.lastTerm(), transfer));
         }
     }
 
-    private void preVoteAsked(int from, PreVote preVote, long nowMs) {
+    private void handlePreVote(int from, PreVote preVote, long nowMs) {
         boolean grant = preVote.term() > currentTerm
-                && standing.mayVoteFor(from, commitIndex)
-                && !hearsLeader(nowMs)
-                && log.isNotAheadOf(preVote.lastLogIndex(), preVote.lastLogTerm());
-        late.add(new Outgoing(from, new PreVoteReply(grant ? preVote.term() : currentTerm, grant)));
+                && eligibility.canVoteFor(from, commitIndex)
+                && !hasLiveLeader(nowMs)
+                && log.isCandidateUpToDate(preVote.lastLogIndex(), preVote.lastLogTerm());
+        afterSave.add(new OutgoingMessage(from, new PreVoteReply(grant ? preVote.term() : currentTerm, grant)));
     }
 
-    private void preVoteAnswered(int from, PreVoteReply reply, long nowMs) {
-        boolean thisQuestion = reply.voteGranted() ? reply.term() == currentTerm + 1 : reply.term() == currentTerm;
-        if (role != Role.PRE_CANDIDATE || !thisQuestion) {
+    private void handlePreVoteReply(int from, PreVoteReply reply, long nowMs) {
+        boolean isForCurrentPreVote =
+                reply.voteGranted() ? reply.term() == currentTerm + 1 : reply.term() == currentTerm;
+        if (role != Role.PRE_CANDIDATE || !isForCurrentPreVote) {
             return;
         }
-        ballot.add(from, reply.voteGranted());
-        if (ballot.won(quorum())) {
+        votes.recordVote(from, reply.voteGranted());
+        if (votes.hasWon(quorum())) {
             startElection(false, nowMs);
-        } else if (ballot.lost(quorum())) {
+        } else if (votes.hasLost(quorum())) {
             role = Role.FOLLOWER;
-            ballot = null;
+            votes = null;
         }
     }
 
-    private void voteAsked(int from, RequestVote request, long nowMs) {
+    private void handleRequestVote(int from, RequestVote request, long nowMs) {
         boolean grant = request.term() == currentTerm
-                && standing.mayVoteFor(from, commitIndex)
-                && (votedFor == HardState.NOBODY || votedFor == request.candidateId())
-                && log.isNotAheadOf(request.lastLogIndex(), request.lastLogTerm());
+                && eligibility.canVoteFor(from, commitIndex)
+                && (votedFor == HardState.NO_NODE || votedFor == request.candidateId())
+                && log.isCandidateUpToDate(request.lastLogIndex(), request.lastLogTerm());
         if (grant) {
             votedFor = request.candidateId();
             resetElectionTimer(nowMs);
         }
-        late.add(new Outgoing(from, new RequestVoteReply(currentTerm, grant)));
+        afterSave.add(new OutgoingMessage(from, new RequestVoteReply(currentTerm, grant)));
     }
 
-    private void voteAnswered(int from, RequestVoteReply reply, long nowMs) {
+    private void handleRequestVoteReply(int from, RequestVoteReply reply, long nowMs) {
         if (role != Role.CANDIDATE || reply.term() != currentTerm) {
             return;
         }
-        ballot.add(from, reply.voteGranted());
-        if (ballot.won(quorum())) {
+        votes.recordVote(from, reply.voteGranted());
+        if (votes.hasWon(quorum())) {
             becomeLeader(nowMs);
-        } else if (ballot.lost(quorum())) {
+        } else if (votes.hasLost(quorum())) {
             becomeFollower(currentTerm, nowMs);
         }
     }
 
-    private void timeoutNow(TimeoutNow message, long nowMs) {
-        boolean hasAll = message.lastLogIndex() == log.lastIndex() && mayLead();
-        if (message.term() == currentTerm && role == Role.FOLLOWER && hasAll) {
+    private void handleTimeoutNow(TimeoutNow message, long nowMs) {
+        boolean canTakeOver = message.lastLogIndex() == log.lastIndex() && canCampaign();
+        if (message.term() == currentTerm && role == Role.FOLLOWER && canTakeOver) {
             startElection(true, nowMs);
         }
     }
 
-    private boolean hearsLeader(long nowMs) {
-        return role == Role.LEADER || nowMs < votesFromMs;
+    private boolean hasLiveLeader(long nowMs) {
+        return role == Role.LEADER || nowMs < refuseVotesUntilMs;
     }
 
     // --- role transitions ---
@@ -294,58 +301,59 @@ final class Raft {
     private void becomeFollower(long term, long nowMs) {
         Invariant.check(term >= currentTerm, "currentTerm never falls", term, currentTerm);
         if (term > currentTerm) {
-            enterTerm(term, HardState.NOBODY);
+            enterTerm(term, HardState.NO_NODE);
         }
         if (role == Role.LEADER) {
-            failedReads.addAll(leadership.pendingReads());
-            heardMs = Math.max(heardMs, leadership.ledMs());
-            leadership = null;
+            failedReads.addAll(leaderState.unconfirmedReads());
+            lastLeaderContactMs = Math.max(lastLeaderContactMs, leaderState.leaseStartMs());
+            leaderState = null;
             resetElectionTimer(nowMs);
         }
         role = Role.FOLLOWER;
-        leaderId = HardState.NOBODY;
-        ballot = null;
+        leaderId = HardState.NO_NODE;
+        votes = null;
     }
 
     private void enterTerm(long term, int vote) {
         currentTerm = term;
         votedFor = vote;
-        standing.termBegins();
-        provenIndex = 0;
+        eligibility.onNewTerm();
+        verifiedIndex = 0;
     }
 
     private void becomeLeader(long nowMs) {
         role = Role.LEADER;
         leaderId = config.nodeId();
-        ballot = null;
-        leadership = new LeaderState(config, log, commitIndex, currentTerm, nowMs);
+        votes = null;
+        leaderState = new LeaderState(config, log, commitIndex, currentTerm, nowMs);
         Entry noop = Entry.noop(log.lastIndex() + 1, currentTerm);
         log.append(noop);
-        leadership.appended(noop);
+        leaderState.onEntryAppended(noop);
     }
 
     private void resetElectionTimer(long nowMs) {
-        election.restart(currentTerm == 0 && log.lastIndex() == 0, nowMs);
+        electionTimer.restart(currentTerm == 0 && log.lastIndex() == 0, nowMs);
     }
 
     // --- follower (Figure 2, AppendEntries receiver; §7) ---
 
-    private void appendEntries(int from, AppendEntries append, long nowMs) {
+    private void handleAppendEntries(int from, AppendEntries append, long nowMs) {
         if (append.term() < currentTerm) {
-            refuseOldLeader(from);
+            rejectStaleLeader(from);
             return;
         }
-        if (!standing.agreesWith(append, commitIndex)) {
+        if (!eligibility.checkLeaderLog(append, commitIndex)) {
             return;
         }
-        hearLeader(append.leaderId(), nowMs);
+        onLeaderContact(append.leaderId(), nowMs);
         leaderCommit = append.leaderCommit();
-        standing.hears(append);
+        eligibility.recordCatchUpTarget(append);
         long prevLogIndex = append.prevLogIndex();
         long lastNew = prevLogIndex + append.entries().size();
         if (prevLogIndex >= commitIndex && !log.matches(prevLogIndex, append.prevLogTerm())) {
             long conflictIndex = log.lastIndexOfTermAtMost(prevLogIndex, append.prevLogTerm());
-            answer(from, false, log.lastIndex(), log.term(conflictIndex), conflictIndex, append.round());
+            sendAppendEntriesReply(
+                    from, false, log.lastIndex(), log.term(conflictIndex), conflictIndex, append.round());
             return;
         }
         for (Entry entry : append.entries()) {
@@ -356,28 +364,29 @@ final class Raft {
                 log.append(entry);
             }
         }
-        provenIndex = Math.max(provenIndex, lastNew);
+        verifiedIndex = Math.max(verifiedIndex, lastNew);
         commitIndex = Math.max(commitIndex, Math.min(append.leaderCommit(), lastNew));
-        acknowledge(from, append.round());
+        acknowledgeEntries(from, append.round());
     }
 
     /**
      * Rejects a message from the leader of an older term. The reply carries heartbeat round 0, so that it cannot
      * confirm a round if the same node also leads the newer term (HAZARDS C2).
      */
-    private void refuseOldLeader(int from) {
-        answer(from, false, log.lastIndex(), 0, 0, 0);
+    private void rejectStaleLeader(int from) {
+        sendAppendEntriesReply(from, false, log.lastIndex(), 0, 0, 0);
     }
 
-    private void answer(int to, boolean success, long matchIndex, long conflictTerm, long conflictIndex, long round) {
-        int refusesVotesMs = config.electionTimeoutMinMs();
-        boolean counts = standing.counts(commitIndex);
+    private void sendAppendEntriesReply(
+            int to, boolean success, long matchIndex, long conflictTerm, long conflictIndex, long round) {
+        int voteRefusalMs = config.electionTimeoutMinMs();
+        boolean countsInQuorum = eligibility.countsInQuorum(commitIndex);
         AppendEntriesReply reply = new AppendEntriesReply(
-                currentTerm, success, matchIndex, conflictTerm, conflictIndex, round, counts, refusesVotesMs);
-        late.add(new Outgoing(to, reply));
+                currentTerm, success, matchIndex, conflictTerm, conflictIndex, round, countsInQuorum, voteRefusalMs);
+        afterSave.add(new OutgoingMessage(to, reply));
     }
 
-    private void hearLeader(int leader, long nowMs) {
+    private void onLeaderContact(int leader, long nowMs) {
         Invariant.check(role != Role.LEADER, "one leader per term", currentTerm, leader);
         if (role != Role.FOLLOWER) {
             becomeFollower(currentTerm, nowMs);
@@ -385,11 +394,11 @@ final class Raft {
         if (leaderId != leader) {
             // Pick a new random timeout. Otherwise only replicas with long timeouts would remain once the others have
             // been leader.
-            election.drawAnew();
+            electionTimer.rerandomize();
         }
         leaderId = leader;
-        votesFromMs = nowMs + config.electionTimeoutMinMs();
-        heardMs = realMs(nowMs);
+        refuseVotesUntilMs = nowMs + config.electionTimeoutMinMs();
+        lastLeaderContactMs = realMs(nowMs);
         resetElectionTimer(nowMs);
     }
 
@@ -397,19 +406,19 @@ final class Raft {
      * Queues a successful AppendEntries reply for all entries known to match. Consecutive acknowledgements in one
      * event-loop iteration are merged into one message, because the last one covers the earlier ones.
      */
-    private void acknowledge(int to, long round) {
+    private void acknowledgeEntries(int to, long round) {
         long newestRound = round;
-        if (!late.isEmpty()) {
-            Outgoing last = late.get(late.size() - 1);
+        if (!afterSave.isEmpty()) {
+            OutgoingMessage last = afterSave.get(afterSave.size() - 1);
             if (last.to() == to
                     && last.message() instanceof AppendEntriesReply reply
                     && reply.success()
                     && reply.term() == currentTerm) {
                 newestRound = Math.max(round, reply.round());
-                late.remove(late.size() - 1);
+                afterSave.remove(afterSave.size() - 1);
             }
         }
-        answer(to, true, provenIndex, 0, 0, newestRound);
+        sendAppendEntriesReply(to, true, verifiedIndex, 0, 0, newestRound);
     }
 
     /**
@@ -418,76 +427,77 @@ final class Raft {
      * @return true if the caller should add the chunk to the incoming snapshot; false if it has already been answered
      *     or must be ignored
      */
-    boolean acceptsChunk(int from, InstallSnapshot chunk, long nowMs) {
+    boolean admitSnapshotChunk(int from, InstallSnapshot chunk, long nowMs) {
         if (chunk.term() > currentTerm) {
             becomeFollower(chunk.term(), nowMs);
         }
         if (chunk.term() < currentTerm) {
-            refuseOldLeader(from);
+            rejectStaleLeader(from);
             return false;
         }
-        if (!standing.mayInstall(chunk, commitIndex)) {
+        if (!eligibility.canInstallSnapshot(chunk, commitIndex)) {
             return false;
         }
-        hearLeader(chunk.leaderId(), nowMs);
-        if (chunk.lastIncludedIndex() <= commitIndex || install != null) {
+        onLeaderContact(chunk.leaderId(), nowMs);
+        if (chunk.lastIncludedIndex() <= commitIndex || pendingSnapshot != null) {
             // The snapshot is already covered by the commit index, or another one is being installed. Skip it, but
             // reply with success (HAZARDS S4).
-            provenIndex = Math.max(provenIndex, Math.min(chunk.lastIncludedIndex(), commitIndex));
-            acknowledge(from, chunk.round());
+            verifiedIndex = Math.max(verifiedIndex, Math.min(chunk.lastIncludedIndex(), commitIndex));
+            acknowledgeEntries(from, chunk.round());
             return false;
         }
         return true;
     }
 
-    void answerChunk(int to, InstallSnapshot chunk, long nextOffset) {
-        boolean counts = standing.counts(commitIndex);
-        late.add(new Outgoing(
-                to, new InstallSnapshotReply(currentTerm, chunk.transferId(), nextOffset, chunk.round(), counts)));
+    void sendInstallSnapshotReply(int to, InstallSnapshot chunk, long nextOffset) {
+        boolean countsInQuorum = eligibility.countsInQuorum(commitIndex);
+        afterSave.add(new OutgoingMessage(
+                to,
+                new InstallSnapshotReply(currentTerm, chunk.transferId(), nextOffset, chunk.round(), countsInQuorum)));
     }
 
     /**
      * Installs a completely received snapshot. It replaces the state machine's state and becomes the start of the log
      * when this event-loop iteration saves.
      */
-    void installSnapshot(int from, InstallSnapshot last, StateMachine.Sink sink) {
+    void installSnapshot(int from, InstallSnapshot last, StateMachine.SnapshotSink sink) {
         newLogStart = new Store.LogStart(last.lastIncludedIndex(), last.lastIncludedTerm());
-        install = sink;
-        log.startAt(newLogStart);
+        pendingSnapshot = sink;
+        log.moveStartTo(newLogStart);
         commitIndex = last.lastIncludedIndex();
-        provenIndex = Math.max(provenIndex, commitIndex);
-        acknowledge(from, last.round());
+        verifiedIndex = Math.max(verifiedIndex, commitIndex);
+        acknowledgeEntries(from, last.round());
     }
 
     // --- leader ---
 
-    private void appendAnswered(int from, AppendEntriesReply reply, long nowMs) {
-        Progress progress = answeringFollower(from, reply.term());
+    private void handleAppendEntriesReply(int from, AppendEntriesReply reply, long nowMs) {
+        Progress progress = progressForReply(from, reply.term());
         if (progress != null) {
-            leadership.answered(progress, reply.round(), reply.counts(), nowMs);
-            leadership.appendAnswered(progress, reply);
-            advanceCommit();
-            leadership.confirmReads(confirmedReads);
+            leaderState.recordReply(progress, reply.round(), reply.countsInQuorum(), nowMs);
+            leaderState.handleAppendEntriesReply(progress, reply);
+            advanceCommitIndex();
+            leaderState.confirmReads(confirmedReads);
         }
     }
 
-    private void chunkAnswered(int from, InstallSnapshotReply reply, long nowMs) {
-        Progress progress = answeringFollower(from, reply.term());
+    private void handleInstallSnapshotReply(int from, InstallSnapshotReply reply, long nowMs) {
+        Progress progress = progressForReply(from, reply.term());
         if (progress != null) {
-            leadership.answered(progress, reply.round(), reply.counts(), nowMs);
-            leadership.chunkAnswered(progress, reply.transferId(), reply.nextOffset(), reply.round());
-            leadership.confirmReads(confirmedReads);
+            leaderState.recordReply(progress, reply.round(), reply.countsInQuorum(), nowMs);
+            leaderState.handleInstallSnapshotReply(progress, reply.transferId(), reply.nextOffset(), reply.round());
+            leaderState.confirmReads(confirmedReads);
         }
     }
 
-    private Progress answeringFollower(int from, long term) {
-        return role == Role.LEADER && term == currentTerm ? leadership.follower(from) : null;
+    private Progress progressForReply(int from, long term) {
+        return role == Role.LEADER && term == currentTerm ? leaderState.progressOf(from) : null;
     }
 
-    private void advanceCommit() {
-        long committable = leadership.committable();
+    private void advanceCommitIndex() {
+        long committable = leaderState.committableIndex();
         if (committable > commitIndex) {
-            leadership.committed(commitIndex + 1, committable);
+            leaderState.onEntriesCommitted(commitIndex + 1, committable);
             commitIndex = committable;
         }
     }
@@ -497,45 +507,45 @@ final class Raft {
     /**
      * Collects everything that must be sent and persisted now. The caller persists it and then calls {@link #onSaved}.
      */
-    Ready ready(long nowMs) {
-        List<Outgoing> early = new ArrayList<>();
-        List<ChunkWanted> chunks = new ArrayList<>();
+    Ready collectReady(long nowMs) {
+        List<OutgoingMessage> beforeSave = new ArrayList<>();
+        List<ChunkRequest> chunks = new ArrayList<>();
         HardState hardState = new HardState(currentTerm, votedFor);
-        boolean promised = hardState.equals(savedHardState);
+        boolean hardStateIsSaved = hardState.equals(savedHardState);
         if (role == Role.LEADER) {
-            List<Outgoing> out = promised ? early : late;
-            if (leadership.replicate(commitIndex, leadership.beats(nowMs), nowMs, out, chunks)) {
-                leadership.time(commitIndex, realMs(nowMs));
+            List<OutgoingMessage> out = hardStateIsSaved ? beforeSave : afterSave;
+            if (leaderState.replicate(commitIndex, leaderState.pollHeartbeatDue(nowMs), nowMs, out, chunks)) {
+                leaderState.startLeaseRound(commitIndex, realMs(nowMs));
             }
-            leadership.handOver(out);
-            leadership.confirmReads(confirmedReads);
-            leadership.answerFollowers(out);
+            leaderState.maybeSendTimeoutNow(out);
+            leaderState.confirmReads(confirmedReads);
+            leaderState.sendReadIndexReplies(out);
         }
-        List<Entry> unsaved = log.unsaved();
-        Store.Save save = promised && unsaved.isEmpty() && newLogStart == null
+        List<Entry> unsaved = log.unsavedEntries();
+        Store.Save save = hardStateIsSaved && unsaved.isEmpty() && newLogStart == null
                 ? null
-                : new Store.Save(groupId, promised ? null : hardState, newLogStart, unsaved, install);
-        Ready ready = new Ready(early, save, late, chunks);
-        late = new ArrayList<>();
+                : new Store.Save(groupId, hardStateIsSaved ? null : hardState, newLogStart, unsaved, pendingSnapshot);
+        Ready ready = new Ready(beforeSave, save, afterSave, chunks);
+        afterSave = new ArrayList<>();
         return ready;
     }
 
     /** Records that the state in the last {@link Ready} is now durable. */
-    void saved() {
-        log.saved();
+    void onSaved() {
+        log.markSaved();
         savedHardState = new HardState(currentTerm, votedFor);
         newLogStart = null;
-        install = null;
+        pendingSnapshot = null;
         if (role == Role.LEADER) {
-            advanceCommit();
+            advanceCommitIndex();
         }
     }
 
-    boolean hasCaughtUp() {
-        return standing.hasCaughtUp(provenIndex);
+    boolean canFinishRecovery() {
+        return eligibility.canFinishRecovery(verifiedIndex);
     }
 
-    boolean hasCommitted(long lastApplied) {
+    boolean hasEntriesToApply(long lastApplied) {
         return lastApplied < Math.min(commitIndex, log.savedIndex());
     }
 
@@ -543,30 +553,32 @@ final class Raft {
      * Returns the next batch of entries after {@code lastApplied} that are both committed and durable locally. The
      * batch size is bounded (HAZARDS R5, A1).
      */
-    List<Entry> committed(long lastApplied) {
+    List<Entry> nextEntriesToApply(long lastApplied) {
         long to = Math.min(commitIndex, log.savedIndex());
-        return log.slice(lastApplied + 1, to, config.limits().applyBytes());
+        return log.slice(lastApplied + 1, to, config.limits().maxApplyBytes());
     }
 
     /** Discards a prefix of applied entries if the log has grown beyond its limits. */
-    void compact(long lastApplied) {
+    void maybeCompactLog(long lastApplied) {
         long upTo = newLogStart == null
                 ? log.compactableUpTo(lastApplied, config.limits())
                 : log.start().index();
         if (upTo > log.start().index()) {
             newLogStart = new Store.LogStart(upTo, log.term(upTo));
-            log.startAt(newLogStart);
+            log.moveStartTo(newLogStart);
         }
     }
 
     /** Returns true if there is work for another event-loop iteration even without new input. */
-    boolean hasMore(long lastApplied) {
-        return leads() && leadership.hasMore(commitIndex) || newLogStart != null || hasCommitted(lastApplied);
+    boolean hasPendingWork(long lastApplied) {
+        return isLeader() && leaderState.hasPendingWork(commitIndex)
+                || newLogStart != null
+                || hasEntriesToApply(lastApplied);
     }
 
     // --- real time for leases and data ages; timers use nowMs, which may exclude process pauses (HAZARDS C7, C9) ---
 
-    void skip(long ms) {
+    void addSkippedTime(long ms) {
         skippedMs += ms;
     }
 
@@ -578,18 +590,18 @@ final class Raft {
      * Returns the real time at which this replica last heard from a leader or, as the leader, was last confirmed by a
      * quorum. Returns {@link ReadFreshness#NEVER} if neither has happened.
      */
-    long heardMs() {
-        return heardMs;
+    long lastLeaderContactMs() {
+        return lastLeaderContactMs;
     }
 
     // --- accessors ---
 
     /** Returns the leader's volatile state, or null if this replica is not the leader. */
-    LeaderState leadership() {
-        return leadership;
+    LeaderState leaderState() {
+        return leaderState;
     }
 
-    boolean leads() {
+    boolean isLeader() {
         return role == Role.LEADER;
     }
 
@@ -618,20 +630,20 @@ final class Raft {
                 lastApplied,
                 log.firstIndex(),
                 log.lastIndex(),
-                log.bytes(),
-                standing.isForgetful(),
-                leaderId == HardState.NOBODY ? standing.contradictedBy() : HardState.NOBODY,
+                log.sizeBytes(),
+                eligibility.isRecovering(),
+                leaderId == HardState.NO_NODE ? eligibility.divergentLeaderId() : HardState.NO_NODE,
                 log.members(),
-                log.configurations().latestIndex(),
-                election.deadlineMs(),
-                election.timeoutMs(),
-                role == Role.LEADER ? leadership.peers() : List.of());
+                log.memberHistory().latestIndex(),
+                electionTimer.deadlineMs(),
+                electionTimer.timeoutMs(),
+                role == Role.LEADER ? leaderState.peers() : List.of());
     }
 
     private void broadcast(Message message) {
         for (int nodeId : quorum().nodeIds()) {
             if (nodeId != config.nodeId()) {
-                late.add(new Outgoing(nodeId, message));
+                afterSave.add(new OutgoingMessage(nodeId, message));
             }
         }
     }

@@ -56,50 +56,50 @@ public record RaftConfig(
      * @param chunkBytes the size of the snapshot chunk in one message
      */
     public record Limits(
-            int messageBytes,
-            int inflightMessages,
-            long inflightBytes,
-            long uncommittedBytes,
-            int waitingReads,
-            long applyBytes,
+            int maxMessageBytes,
+            int maxInflightMessages,
+            long maxInflightBytes,
+            long maxUncommittedBytes,
+            int maxPendingReads,
+            long maxApplyBytes,
             int snapshotEntries,
             long snapshotBytes,
-            int keptEntries,
+            int retainedEntries,
             int chunkBytes) {
         public static final Limits DEFAULT =
                 new Limits(1 << 20, 64, 8 << 20, 32 << 20, 65_536, 8 << 20, 10_000, 16 << 20, 2_000, 256 << 10);
 
         public Limits {
-            Invariant.check(keptEntries < snapshotEntries, "fewer entries are kept than make a snapshot");
-            Invariant.check(inflightMessages > 0 && chunkBytes > 0, "limits leave room for progress");
+            Invariant.check(retainedEntries < snapshotEntries, "fewer entries are kept than make a snapshot");
+            Invariant.check(maxInflightMessages > 0 && chunkBytes > 0, "limits leave room for progress");
         }
 
         /** Returns a copy of these limits with different log compaction thresholds. */
-        public Limits withSnapshots(int entries, long bytes, int kept) {
+        public Limits withSnapshotThresholds(int entries, long bytes, int retained) {
             return new Limits(
-                    messageBytes,
-                    inflightMessages,
-                    inflightBytes,
-                    uncommittedBytes,
-                    waitingReads,
-                    applyBytes,
+                    maxMessageBytes,
+                    maxInflightMessages,
+                    maxInflightBytes,
+                    maxUncommittedBytes,
+                    maxPendingReads,
+                    maxApplyBytes,
                     entries,
                     bytes,
-                    kept,
+                    retained,
                     chunkBytes);
         }
 
         public Limits withChunkBytes(int bytes) {
             return new Limits(
-                    messageBytes,
-                    inflightMessages,
-                    inflightBytes,
-                    uncommittedBytes,
-                    waitingReads,
-                    applyBytes,
+                    maxMessageBytes,
+                    maxInflightMessages,
+                    maxInflightBytes,
+                    maxUncommittedBytes,
+                    maxPendingReads,
+                    maxApplyBytes,
                     snapshotEntries,
                     snapshotBytes,
-                    keptEntries,
+                    retainedEntries,
                     bytes);
         }
     }

@@ -11,7 +11,7 @@ import java.util.List;
 final class RaftLog {
     private Store.LogStart start;
     private final ArrayList<Entry> entries;
-    private final MemberHistory configurations;
+    private final MemberHistory memberHistory;
     private long savedIndex;
     private long bytes;
 
@@ -19,25 +19,25 @@ final class RaftLog {
      * The highest index that may have been applied before this replica restarted, even if the state machine has since
      * lost those entries (HAZARDS C4).
      */
-    private long appliedBefore;
+    private long maxAppliedBeforeRestart;
 
     /**
      * Creates the log from the entries restored from disk.
      *
      * @param initialMembers the membership in effect before the first configuration entry
      */
-    RaftLog(Store.LogStart start, List<Entry> restored, Members founders) {
+    RaftLog(Store.LogStart start, List<Entry> restored, Members initialMembers) {
         this.start = start;
         this.entries = new ArrayList<>(restored);
-        this.configurations = new MemberHistory(founders);
+        this.memberHistory = new MemberHistory(initialMembers);
         long expected = start.index();
         for (Entry entry : restored) {
             Invariant.check(entry.index() == ++expected, "restored log has no gaps", entry.index(), expected);
             bytes += entry.sizeBytes();
-            configurations.append(entry);
+            memberHistory.append(entry);
         }
         this.savedIndex = lastIndex();
-        this.appliedBefore = lastIndex();
+        this.maxAppliedBeforeRestart = lastIndex();
     }
 
     Store.LogStart start() {
@@ -62,29 +62,29 @@ final class RaftLog {
         return savedIndex;
     }
 
-    MemberHistory configurations() {
-        return configurations;
+    MemberHistory memberHistory() {
+        return memberHistory;
     }
 
     /** Returns the current membership configuration, which may be uncommitted. */
     Members members() {
-        return configurations.latest();
+        return memberHistory.latest();
     }
 
-    long bytes() {
+    long sizeBytes() {
         return bytes;
     }
 
-    long appliedBefore() {
-        return appliedBefore;
+    long maxAppliedBeforeRestart() {
+        return maxAppliedBeforeRestart;
     }
 
     /**
      * Records that a recovering replica has replicated its lost entries again. Any entry now in the log may have been
      * applied before the restart.
      */
-    void isWhole() {
-        appliedBefore = lastIndex();
+    void onRecoveryFinished() {
+        maxAppliedBeforeRestart = lastIndex();
     }
 
     /**
@@ -107,28 +107,29 @@ final class RaftLog {
      * the same index and term. This means that one of the two replicas was restarted from an outdated disk (HAZARDS
      * D20).
      */
-    boolean contradicts(Message.AppendEntries append, long commitIndex) {
-        return isOther(append.prevLogIndex(), append.prevLogTerm(), commitIndex)
+    boolean divergesFrom(Message.AppendEntries append, long commitIndex) {
+        return conflictsWithCommitted(append.prevLogIndex(), append.prevLogTerm(), commitIndex)
                 || append.entries().stream()
                         .takeWhile(entry -> entry.index() <= lastIndex())
-                        .anyMatch(entry -> isOther(entry.index(), entry.term(), commitIndex) || isTwin(entry));
+                        .anyMatch(entry -> conflictsWithCommitted(entry.index(), entry.term(), commitIndex)
+                                || hasSameTermButDifferentContent(entry));
     }
 
     /**
      * Returns true if the log has an entry with the same index and term but different content. A leader creates only
      * one entry per index, so that term must have had two leaders.
      */
-    private boolean isTwin(Entry entry) {
+    private boolean hasSameTermButDifferentContent(Entry entry) {
         return entry.index() > start.index()
                 && matches(entry.index(), entry.term())
-                && !entry.holdsTheSameAs(get(entry.index()));
+                && !entry.hasSameContent(get(entry.index()));
     }
 
     /**
      * Returns true if the given index is committed locally with a different term. For a compacted index, only a term
      * higher than that of the log start is a detectable conflict, because terms never decrease.
      */
-    private boolean isOther(long index, long term, long commitIndex) {
+    private boolean conflictsWithCommitted(long index, long term, long commitIndex) {
         return index <= commitIndex && (index < start.index() ? term > start.term() : !matches(index, term));
     }
 
@@ -159,11 +160,11 @@ final class RaftLog {
     }
 
     /** Returns the entries that have not been persisted yet. */
-    List<Entry> unsaved() {
+    List<Entry> unsavedEntries() {
         return slice(savedIndex + 1, lastIndex(), Long.MAX_VALUE);
     }
 
-    void saved() {
+    void markSaved() {
         savedIndex = lastIndex();
     }
 
@@ -171,7 +172,7 @@ final class RaftLog {
         Invariant.check(entry.index() == lastIndex() + 1, "append follows the last entry", entry.index(), lastIndex());
         Invariant.check(entry.term() >= lastTerm(), "terms never fall", entry.term(), lastTerm());
         entries.add(entry);
-        configurations.append(entry);
+        memberHistory.append(entry);
         bytes += entry.sizeBytes();
     }
 
@@ -182,29 +183,29 @@ final class RaftLog {
             bytes -= entry.sizeBytes();
         }
         tail.clear();
-        configurations.truncateFrom(from);
+        memberHistory.truncateFrom(from);
         savedIndex = Math.min(savedIndex, from - 1);
         // Truncated entries were never committed, so they cannot have been applied.
-        appliedBefore = Math.min(appliedBefore, from - 1);
+        maxAppliedBeforeRestart = Math.min(maxAppliedBeforeRestart, from - 1);
     }
 
     /**
      * Moves the start of the log to {@code newStart}. If the log contains an entry with that index and term, the
      * entries after it are retained; otherwise all entries are discarded (HAZARDS S3).
      */
-    void startAt(Store.LogStart newStart) {
-        boolean held = matches(newStart.index(), newStart.term());
-        List<Entry> dropped = held ? entries.subList(0, (int) (newStart.index() - start.index())) : entries;
+    void moveStartTo(Store.LogStart newStart) {
+        boolean hasStartEntry = matches(newStart.index(), newStart.term());
+        List<Entry> dropped = hasStartEntry ? entries.subList(0, (int) (newStart.index() - start.index())) : entries;
         for (Entry entry : dropped) {
             bytes -= entry.sizeBytes();
         }
         dropped.clear();
-        if (!held) {
-            configurations.truncateFrom(newStart.index() + 1);
+        if (!hasStartEntry) {
+            memberHistory.truncateFrom(newStart.index() + 1);
         }
         start = newStart;
-        savedIndex = held ? Math.max(savedIndex, newStart.index()) : newStart.index();
-        appliedBefore = Math.min(appliedBefore, lastIndex());
+        savedIndex = hasStartEntry ? Math.max(savedIndex, newStart.index()) : newStart.index();
+        maxAppliedBeforeRestart = Math.min(maxAppliedBeforeRestart, lastIndex());
     }
 
     /**
@@ -220,10 +221,10 @@ final class RaftLog {
     }
 
     /** Returns the last {@code maxCount} runs of consecutive same-term entries, oldest first. */
-    List<RaftStatus.Stretch> stretches(int most) {
-        LinkedList<RaftStatus.Stretch> found = new LinkedList<>();
+    List<RaftStatus.TermRun> lastTermRuns(int maxCount) {
+        LinkedList<RaftStatus.TermRun> found = new LinkedList<>();
         long end = lastIndex();
-        while (end >= firstIndex() && found.size() < most) {
+        while (end >= firstIndex() && found.size() < maxCount) {
             long term = term(end);
             long low = firstIndex();
             long high = end;
@@ -235,7 +236,7 @@ final class RaftLog {
                     high = middle;
                 }
             }
-            found.addFirst(new RaftStatus.Stretch(low, term));
+            found.addFirst(new RaftStatus.TermRun(low, term));
             end = low - 1;
         }
         return found;
@@ -245,7 +246,7 @@ final class RaftLog {
      * Returns true if a candidate's log with the given last entry is at least as up-to-date as this log (the election
      * restriction, paper §5.4.1).
      */
-    boolean isNotAheadOf(long otherLastIndex, long otherLastTerm) {
+    boolean isCandidateUpToDate(long otherLastIndex, long otherLastTerm) {
         return otherLastTerm > lastTerm() || (otherLastTerm == lastTerm() && otherLastIndex >= lastIndex());
     }
 
@@ -258,10 +259,10 @@ final class RaftLog {
             return start.index();
         }
         long upTo = lastApplied;
-        long keptBytes = 0;
-        while (upTo > start.index() && lastApplied - upTo < limits.keptEntries()) {
-            keptBytes += get(upTo).sizeBytes();
-            if (keptBytes > limits.snapshotBytes() / 2) {
+        long retainedBytes = 0;
+        while (upTo > start.index() && lastApplied - upTo < limits.retainedEntries()) {
+            retainedBytes += get(upTo).sizeBytes();
+            if (retainedBytes > limits.snapshotBytes() / 2) {
                 break;
             }
             upTo--;

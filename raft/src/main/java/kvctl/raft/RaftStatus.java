@@ -31,8 +31,8 @@ public record RaftStatus(
         long firstLogIndex,
         long lastLogIndex,
         long logBytes,
-        boolean forgetful,
-        int contradictedBy,
+        boolean recovering,
+        int divergentLeaderId,
         Members members,
         long membersIndex,
         long electionDeadlineMs,
@@ -51,7 +51,7 @@ public record RaftStatus(
     }
 
     /** A run of consecutive log entries that have the same term. */
-    public record Stretch(long firstIndex, long term) {}
+    public record TermRun(long firstIndex, long term) {}
 
     /**
      * The leader's view of one follower's replication progress.

@@ -12,21 +12,23 @@ package kvctl.raft;
  * @param isFullyRestored false if the state may be missing data that was readable on this replica before the node
  *     restarted (HAZARDS C4)
  */
-public record ReadFreshness(long heardMs, long ageMs, boolean isWhole) {
+public record ReadFreshness(long sinceLeaderContactMs, long ageMs, boolean isFullyRestored) {
     /** The maximum assumed difference between the clock rates of any two nodes. */
-    public static final int CLOCK_DRIFT_PERCENT = 10;
+    public static final int MAX_CLOCK_DRIFT_PERCENT = 10;
 
     /** The timestamp of an event that has not happened yet. */
     static final long NEVER = Long.MIN_VALUE;
 
     /** The margin for rounding, because both ends of an interval are measured in whole milliseconds. */
-    private static final int ROUNDED_MS = 2;
+    private static final int ROUNDING_MARGIN_MS = 2;
 
     /**
      * Returns an upper bound on the time that any node's clock may have measured while the local clock advanced from
      * {@code thenMs} to {@code nowMs}.
      */
-    static long longest(long thenMs, long nowMs) {
-        return thenMs == NEVER ? Long.MAX_VALUE : (nowMs - thenMs) * 100 / (100 - CLOCK_DRIFT_PERCENT) + ROUNDED_MS;
+    static long maxElapsedMs(long thenMs, long nowMs) {
+        return thenMs == NEVER
+                ? Long.MAX_VALUE
+                : (nowMs - thenMs) * 100 / (100 - MAX_CLOCK_DRIFT_PERCENT) + ROUNDING_MARGIN_MS;
     }
 }

@@ -12,12 +12,13 @@ import java.util.List;
  * @param afterSave votes, acknowledgements and all messages of a term that has not been saved yet
  * @param chunks the snapshot chunks to read and send
  */
-record Ready(List<Outgoing> early, Store.Save save, List<Outgoing> late, List<ChunkWanted> chunks) {
-    record Outgoing(int to, Message message) {}
+record Ready(
+        List<OutgoingMessage> beforeSave, Store.Save save, List<OutgoingMessage> afterSave, List<ChunkRequest> chunks) {
+    record OutgoingMessage(int to, Message message) {}
 
     /**
      * A request to send follower {@code to} the snapshot chunk that starts at {@code offset} in transfer
      * {@code transferId}.
      */
-    record ChunkWanted(int to, long transferId, long offset, long round) {}
+    record ChunkRequest(int to, long transferId, long offset, long round) {}
 }

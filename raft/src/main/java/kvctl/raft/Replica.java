@@ -14,22 +14,22 @@ import java.util.zip.CRC32C;
  * proposals and reads as well as incoming and outgoing snapshots.
  */
 final class Replica {
-    private record Pending(long index, long term, CompletionCallback waiter) {}
+    private record PendingProposal(long index, long term, CompletionCallback callback) {}
 
     final int groupId;
     final Raft raft;
     private final StateMachine machine;
     private final Store store;
     private final RaftConfig config;
-    private final ArrayDeque<Pending> proposals = new ArrayDeque<>();
+    private final ArrayDeque<PendingProposal> proposals = new ArrayDeque<>();
     /** Leader-acknowledged proposals, which complete as soon as their entries are durable locally. */
-    private final List<Pending> accepting = new ArrayList<>();
+    private final List<PendingProposal> leaderAckProposals = new ArrayList<>();
 
-    final WaitingReads reads;
-    private final TreeMap<Integer, Sending> sending = new TreeMap<>();
-    private Receiving receiving;
+    final ReadCoordinator reads;
+    private final TreeMap<Integer, OutgoingSnapshot> outgoingSnapshots = new TreeMap<>();
+    private IncomingSnapshot incomingSnapshot;
     /** The membership configuration stored with the applied state, or null if none has been stored yet. */
-    private Members keptMembers;
+    private Members storedMembers;
 
     private boolean stopped;
 
@@ -37,18 +37,18 @@ final class Replica {
      * True if the recovering replica has caught up and will count toward quorums again once the next save has persisted
      * that fact (HAZARDS D4).
      */
-    boolean recovering;
+    boolean finishingRecovery;
 
     Ready ready;
 
-    Replica(int groupId, RaftConfig config, Raft raft, StateMachine machine, Store store, WaitingReads reads) {
+    Replica(int groupId, RaftConfig config, Raft raft, StateMachine machine, Store store, ReadCoordinator reads) {
         this.groupId = groupId;
         this.config = config;
         this.raft = raft;
         this.machine = machine;
         this.store = store;
         this.reads = reads;
-        takeMembers();
+        loadMembers();
     }
 
     // --- inputs ---
@@ -58,144 +58,145 @@ final class Replica {
             return;
         }
         if (message instanceof Message.InstallSnapshot chunk) {
-            if (raft.acceptsChunk(from, chunk, nowMs)) {
-                receiveChunk(from, chunk);
+            if (raft.admitSnapshotChunk(from, chunk, nowMs)) {
+                receiveSnapshotChunk(from, chunk);
             }
         } else {
             raft.receive(from, message, nowMs);
             if (message instanceof Message.ReadIndexReply reply) {
-                reads.answered(reply);
+                reads.handleReadIndexReply(reply);
             }
         }
     }
 
-    void propose(byte[] command, CompletionCallback waiter) {
-        propose(command, waiter, proposals);
+    void propose(byte[] command, CompletionCallback callback) {
+        propose(command, callback, proposals);
     }
 
     /**
      * Proposes a command that completes once it is durable on the leader. A leader that has not applied its no-op entry
      * yet may be unaware of earlier decisions, so it treats the command as a normal proposal.
      */
-    void accept(byte[] command, CompletionCallback waiter) {
-        propose(command, waiter, isSettled() ? accepting : proposals);
+    void proposeWithLeaderAck(byte[] command, CompletionCallback callback) {
+        propose(command, callback, isLeaderReady() ? leaderAckProposals : proposals);
     }
 
-    boolean hasUntoldCommits() {
-        return raft.leads() && raft.leadership().hasNotTold(raft.commitIndex());
+    boolean hasUnannouncedCommits() {
+        return raft.isLeader() && raft.leaderState().hasUnannouncedCommits(raft.commitIndex());
     }
 
     /**
      * Returns true if this replica is the leader and has applied an entry of its own term. See
      * {@link MultiRaft#isLeaderReady}.
      */
-    boolean isSettled() {
-        return raft.leads() && machine.lastApplied() >= raft.leadership().noopIndex();
+    boolean isLeaderReady() {
+        return raft.isLeader() && machine.lastApplied() >= raft.leaderState().noopIndex();
     }
 
-    private void propose(byte[] command, CompletionCallback waiter, Collection<Pending> waiting) {
-        CompletionCallback.Failure refusal = raft.refusal(command.length + Entry.OVERHEAD_BYTES);
-        if (refusal != null) {
-            waiter.failed(refusal);
+    private void propose(byte[] command, CompletionCallback callback, Collection<PendingProposal> queue) {
+        CompletionCallback.Failure rejection = raft.checkProposal(command.length + Entry.OVERHEAD_BYTES);
+        if (rejection != null) {
+            callback.onFailure(rejection);
         } else {
-            waiting.add(new Pending(raft.propose(command), raft.currentTerm(), waiter));
+            queue.add(new PendingProposal(raft.propose(command), raft.currentTerm(), callback));
         }
     }
 
     /** Proposes a membership change. See {@link MultiRaft#changeMembers}. */
-    void change(UnaryOperator<Members> change, CompletionCallback waiter, long nowMs) {
-        LeaderState leadership = raft.leadership();
-        if (leadership == null) {
-            waiter.failed(CompletionCallback.Failure.NOT_LEADER);
-        } else if (!leadership.canChange(raft.commitIndex())) {
-            waiter.failed(CompletionCallback.Failure.TOO_BUSY);
+    void changeMembers(UnaryOperator<Members> change, CompletionCallback callback, long nowMs) {
+        LeaderState leaderState = raft.leaderState();
+        if (leaderState == null) {
+            callback.onFailure(CompletionCallback.Failure.NOT_LEADER);
+        } else if (!leaderState.canChangeMembers(raft.commitIndex())) {
+            callback.onFailure(CompletionCallback.Failure.TOO_BUSY);
         } else {
-            Members now = raft.configurations().latest();
-            Members next = now.towards(change.apply(now));
-            if (leadership.isReadyFor(next)) {
-                proposals.add(new Pending(leadership.change(next, nowMs), raft.currentTerm(), waiter));
+            Members current = raft.memberHistory().latest();
+            Members next = current.transitionTo(change.apply(current));
+            if (leaderState.areNewVotersReady(next)) {
+                proposals.add(
+                        new PendingProposal(leaderState.appendMembers(next, nowMs), raft.currentTerm(), callback));
             } else {
-                waiter.failed(CompletionCallback.Failure.TOO_BUSY);
+                callback.onFailure(CompletionCallback.Failure.TOO_BUSY);
             }
         }
     }
 
     /** Returns the availability risks of a membership change. See {@link MultiRaft#assessRisks}. */
-    Set<MembershipRisk> risks(UnaryOperator<Members> change, long nowMs) {
-        Members next = change.apply(raft.configurations().latest());
-        return raft.leads() ? raft.leadership().risks(next, raft.commitIndex(), nowMs) : Set.of();
+    Set<MembershipRisk> assessRisks(UnaryOperator<Members> change, long nowMs) {
+        Members next = change.apply(raft.memberHistory().latest());
+        return raft.isLeader() ? raft.leaderState().assessRisks(next, raft.commitIndex(), nowMs) : Set.of();
     }
 
     /**
      * Requests a linearizable read on this replica, whether it is the leader or a follower. The read fails immediately
      * while a snapshot is being received, because it would have to wait for the whole transfer (HAZARDS C11).
      */
-    void readHere(CompletionCallback waiter) {
-        if (receiving == null) {
-            reads.here(waiter);
+    void readOnAnyReplica(CompletionCallback callback) {
+        if (incomingSnapshot == null) {
+            reads.readOnAnyReplica(callback);
         } else {
-            waiter.failed(CompletionCallback.Failure.TOO_OLD);
+            callback.onFailure(CompletionCallback.Failure.TOO_OLD);
         }
     }
 
     // --- end of an event-loop iteration ---
 
-    boolean hasCommitted() {
-        return raft.hasCommitted(machine.lastApplied());
+    boolean hasEntriesToApply() {
+        return raft.hasEntriesToApply(machine.lastApplied());
     }
 
     /**
      * Applies the next batch of committed entries. Returns the proposal completions, which the caller runs after the
      * store transaction has committed.
      */
-    List<Runnable> apply() {
-        List<Entry> entries = raft.committed(machine.lastApplied());
+    List<Runnable> applyCommittedEntries() {
+        List<Entry> entries = raft.nextEntriesToApply(machine.lastApplied());
         List<Object> replies = machine.apply(entries);
-        keepMembers();
-        if (receiving != null && machine.lastApplied() >= receiving.lastIncludedIndex) {
-            dropReceived(); // The snapshot is obsolete because another leader still had the entries.
+        storeMembers();
+        if (incomingSnapshot != null && machine.lastApplied() >= incomingSnapshot.lastIncludedIndex) {
+            abortIncomingSnapshot(); // The snapshot is obsolete because another leader still had the entries.
         }
-        List<Runnable> answers = new ArrayList<>();
+        List<Runnable> completions = new ArrayList<>();
         for (int i = 0; i < replies.size(); i++) {
             Entry entry = entries.get(i);
-            Pending pending = proposals.peek();
+            PendingProposal pending = proposals.peek();
             boolean skipped = pending != null && pending.index() < entry.index();
-            Invariant.check(!skipped || !raft.leads(), "a leader answers every waiter in turn");
+            Invariant.check(!skipped || !raft.isLeader(), "a leader answers every waiter in turn");
             if (pending != null && pending.index() == entry.index()) {
                 proposals.remove();
                 Object reply = replies.get(i);
-                boolean own = pending.term() == entry.term();
-                answers.add(() -> {
-                    if (own) {
-                        pending.waiter().done(pending.index(), reply);
+                boolean sameTerm = pending.term() == entry.term();
+                completions.add(() -> {
+                    if (sameTerm) {
+                        pending.callback().onSuccess(pending.index(), reply);
                     } else {
-                        pending.waiter().failed(CompletionCallback.Failure.LOST_LEADERSHIP);
+                        pending.callback().onFailure(CompletionCallback.Failure.LOST_LEADERSHIP);
                     }
                 });
             }
         }
-        return answers;
+        return completions;
     }
 
     /**
      * Loads the membership configuration from the applied state. Called at startup and after a snapshot has replaced
      * the state.
      */
-    void takeMembers() {
-        keptMembers = store.members(groupId);
-        raft.configurations().startAt(machine.lastApplied(), keptMembers);
+    void loadMembers() {
+        storedMembers = store.loadMembers(groupId);
+        raft.memberHistory().resetUpTo(machine.lastApplied(), storedMembers);
     }
 
     /**
      * Stores the membership configuration with the applied state, so that it survives compaction of its log entry
      * (HAZARDS M8).
      */
-    private void keepMembers() {
-        Members members = raft.configurations().at(machine.lastApplied());
-        if (!members.equals(keptMembers)) {
-            store.members(groupId, members);
-            keptMembers = members;
-            raft.configurations().dropBefore(machine.lastApplied());
+    private void storeMembers() {
+        Members members = raft.memberHistory().at(machine.lastApplied());
+        if (!members.equals(storedMembers)) {
+            store.saveMembers(groupId, members);
+            storedMembers = members;
+            raft.memberHistory().dropBefore(machine.lastApplied());
         }
     }
 
@@ -203,32 +204,32 @@ final class Replica {
      * Completes the reads and leader-acknowledged proposals that are ready. If leadership has been lost, fails pending
      * proposals and closes outgoing snapshots.
      */
-    void answerWaiters() {
-        reads.answer();
-        answerAccepted();
-        if (!raft.leads() && !proposals.isEmpty()) {
-            List<Pending> lost = List.copyOf(proposals);
+    void completeCallbacks() {
+        reads.completeReads();
+        completeLeaderAckProposals();
+        if (!raft.isLeader() && !proposals.isEmpty()) {
+            List<PendingProposal> lost = List.copyOf(proposals);
             proposals.clear();
-            lost.forEach(pending -> pending.waiter().failed(CompletionCallback.Failure.LOST_LEADERSHIP));
+            lost.forEach(pending -> pending.callback().onFailure(CompletionCallback.Failure.LOST_LEADERSHIP));
         }
-        if (!raft.leads() && !sending.isEmpty()) {
-            sending.values().forEach(Sending::close);
-            sending.clear();
+        if (!raft.isLeader() && !outgoingSnapshots.isEmpty()) {
+            outgoingSnapshots.values().forEach(OutgoingSnapshot::close);
+            outgoingSnapshots.clear();
         }
     }
 
     /** Completes the leader-acknowledged proposals, whose entries this iteration's save has made durable. */
-    private void answerAccepted() {
-        if (accepting.isEmpty()) {
+    private void completeLeaderAckProposals() {
+        if (leaderAckProposals.isEmpty()) {
             return;
         }
-        List<Pending> saved = List.copyOf(accepting);
-        accepting.clear();
-        for (Pending pending : saved) {
-            if (raft.leads() && raft.currentTerm() == pending.term()) {
-                pending.waiter().done(pending.index(), pending.term());
+        List<PendingProposal> saved = List.copyOf(leaderAckProposals);
+        leaderAckProposals.clear();
+        for (PendingProposal pending : saved) {
+            if (raft.isLeader() && raft.currentTerm() == pending.term()) {
+                pending.callback().onSuccess(pending.index(), pending.term());
             } else {
-                pending.waiter().failed(CompletionCallback.Failure.LOST_LEADERSHIP);
+                pending.callback().onFailure(CompletionCallback.Failure.LOST_LEADERSHIP);
             }
         }
     }
@@ -237,20 +238,20 @@ final class Replica {
      * Compacts the log if it exceeds its limits. The log is held in memory, so discarded entries that snapshot
      * receivers will still need are retained on disk with their snapshots (HAZARDS S6, S12).
      */
-    void compact() {
+    void maybeCompactLog() {
         long first = raft.log.firstIndex();
         long upTo = raft.log.compactableUpTo(machine.lastApplied(), config.limits());
         if (upTo >= first) {
-            List<Entry> dropped = sending.isEmpty() ? List.of() : raft.log.slice(first, upTo, Long.MAX_VALUE);
-            raft.compact(machine.lastApplied());
+            List<Entry> dropped = outgoingSnapshots.isEmpty() ? List.of() : raft.log.slice(first, upTo, Long.MAX_VALUE);
+            raft.maybeCompactLog(machine.lastApplied());
             if (raft.log.firstIndex() > first) {
-                sending.values().forEach(transfer -> transfer.keep(dropped, config.limits()));
+                outgoingSnapshots.values().forEach(transfer -> transfer.retainEntries(dropped, config.limits()));
             }
         }
     }
 
-    boolean hasMore() {
-        return reads.canAnswer() || raft.hasMore(machine.lastApplied());
+    boolean hasPendingWork() {
+        return reads.hasServableRead() || raft.hasPendingWork(machine.lastApplied());
     }
 
     RaftStatus status() {
@@ -263,68 +264,68 @@ final class Replica {
             return;
         }
         stopped = true;
-        List<Pending> left = new ArrayList<>(proposals);
-        left.addAll(accepting);
+        List<PendingProposal> unfinished = new ArrayList<>(proposals);
+        unfinished.addAll(leaderAckProposals);
         proposals.clear();
-        accepting.clear();
-        left.forEach(pending -> pending.waiter().failed(CompletionCallback.Failure.STOPPED));
+        leaderAckProposals.clear();
+        unfinished.forEach(pending -> pending.callback().onFailure(CompletionCallback.Failure.STOPPED));
         reads.stop();
-        sending.values().forEach(Sending::close);
-        sending.clear();
-        dropReceived();
+        outgoingSnapshots.values().forEach(OutgoingSnapshot::close);
+        outgoingSnapshots.clear();
+        abortIncomingSnapshot();
     }
 
     // --- outgoing snapshots ---
 
     /** A snapshot transfer to one follower. It caches the last chunk sent in case that chunk must be retransmitted. */
-    private static final class Sending {
-        private static final int STUCK = 20;
+    private static final class OutgoingSnapshot {
+        private static final int MAX_RETRIES_WITHOUT_PROGRESS = 20;
 
         /**
          * The limit on entries retained for one follower during a snapshot transfer, as a multiple of the log's size
          * limit. Retained entries use the leader's disk space (HAZARDS A1).
          */
-        private static final int MOST_LOGS_KEPT = 128;
+        private static final int MAX_RETAINED_LOG_MULTIPLE = 128;
 
         private final long transferId;
-        private final StateMachine.Source source;
+        private final StateMachine.SnapshotSource source;
         private final CRC32C digest = new CRC32C();
         private long offset;
         private byte[] chunk = new byte[0];
-        private byte[] next;
-        private int repeats;
+        private byte[] nextChunk;
+        private int retries;
 
         /** The last log index covered by the snapshot and the entries retained after it. */
-        private long keptTo;
+        private long lastRetainedIndex;
 
-        private long keptBytes;
+        private long retainedBytes;
         /** The follower's match index when it was last sent retained entries. */
         private long matchIndex;
 
-        Sending(long transferId, StateMachine.Source source, int chunkBytes) {
+        OutgoingSnapshot(long transferId, StateMachine.SnapshotSource source, int chunkBytes) {
             this.transferId = transferId;
             this.source = source;
-            this.keptTo = source.lastIncludedIndex();
-            this.next = source.read(chunkBytes);
+            this.lastRetainedIndex = source.lastIncludedIndex();
+            this.nextChunk = source.read(chunkBytes);
         }
 
         /**
          * Advances to the snapshot chunk that starts at {@code targetOffset}. Returns false if that chunk can no longer
          * be read.
          */
-        boolean seek(long wanted, int chunkBytes) {
-            if (next == null) {
+        boolean seek(long targetOffset, int chunkBytes) {
+            if (nextChunk == null) {
                 return false;
             }
-            repeats++;
-            if (wanted == offset + chunk.length && (chunk.length == 0 || next.length > 0)) {
-                repeats = 0;
-                offset = wanted;
-                chunk = next;
+            retries++;
+            if (targetOffset == offset + chunk.length && (chunk.length == 0 || nextChunk.length > 0)) {
+                retries = 0;
+                offset = targetOffset;
+                chunk = nextChunk;
                 digest.update(chunk, 0, chunk.length);
-                next = source.read(chunkBytes);
+                nextChunk = source.read(chunkBytes);
             }
-            return wanted == offset && next != null;
+            return targetOffset == offset && nextChunk != null;
         }
 
         /**
@@ -332,21 +333,25 @@ final class Replica {
          * disk is full. No more entries are retained for a stuck transfer (HAZARDS D12).
          */
         private boolean isStuck() {
-            return repeats > STUCK;
+            return retries > MAX_RETRIES_WITHOUT_PROGRESS;
         }
 
         /**
          * Retains compacted entries that the follower will need after the snapshot. Once any entry has been skipped, no
          * later ones are retained.
          */
-        void keep(List<Entry> dropped, RaftConfig.Limits limits) {
-            List<Entry> more =
-                    dropped.stream().filter(entry -> entry.index() > keptTo).toList();
-            boolean isFull = keptBytes >= MOST_LOGS_KEPT * limits.snapshotBytes();
-            if (!isStuck() && !isFull && !more.isEmpty() && more.get(0).index() == keptTo + 1) {
-                source.keep(more);
-                keptTo += more.size();
-                keptBytes += more.stream().mapToLong(Entry::sizeBytes).sum();
+        void retainEntries(List<Entry> dropped, RaftConfig.Limits limits) {
+            List<Entry> newEntries = dropped.stream()
+                    .filter(entry -> entry.index() > lastRetainedIndex)
+                    .toList();
+            boolean isFull = retainedBytes >= MAX_RETAINED_LOG_MULTIPLE * limits.snapshotBytes();
+            if (!isStuck()
+                    && !isFull
+                    && !newEntries.isEmpty()
+                    && newEntries.get(0).index() == lastRetainedIndex + 1) {
+                source.retainEntries(newEntries);
+                lastRetainedIndex += newEntries.size();
+                retainedBytes += newEntries.stream().mapToLong(Entry::sizeBytes).sum();
             }
         }
 
@@ -354,13 +359,13 @@ final class Replica {
          * Records that the follower is being sent the retained entries after {@code index}. This counts as a retry
          * unless its match index has advanced.
          */
-        void goOn(long index) {
-            repeats = index > matchIndex ? 0 : repeats + 1;
+        void onRetainedEntriesSent(long index) {
+            retries = index > matchIndex ? 0 : retries + 1;
             matchIndex = index;
         }
 
-        boolean done() {
-            return next.length == 0;
+        boolean isLastChunk() {
+            return nextChunk.length == 0;
         }
 
         void close() {
@@ -368,37 +373,41 @@ final class Replica {
         }
     }
 
-    boolean sendsTo(int nodeId) {
-        return sending.containsKey(nodeId);
+    boolean hasOutgoingSnapshot(int nodeId) {
+        return outgoingSnapshots.containsKey(nodeId);
     }
 
     /** Returns the number of outgoing snapshot transfers that are not stuck. */
-    long snapshotsSent() {
-        return sending.values().stream().filter(transfer -> !transfer.isStuck()).count();
+    long activeSnapshotCount() {
+        return outgoingSnapshots.values().stream()
+                .filter(transfer -> !transfer.isStuck())
+                .count();
     }
 
     /**
      * Returns the next message of a snapshot transfer: the requested chunk, or retained entries if the follower has
      * already installed the snapshot. Returns null if the transfer must restart.
      */
-    Message chunk(Ready.ChunkWanted wanted) {
-        Sending transfer = sending.get(wanted.to());
-        if (transfer == null || transfer.transferId != wanted.transferId()) {
+    Message nextSnapshotMessage(Ready.ChunkRequest request) {
+        OutgoingSnapshot transfer = outgoingSnapshots.get(request.to());
+        if (transfer == null || transfer.transferId != request.transferId()) {
             if (transfer != null) {
-                Message rest = behind(transfer, wanted);
-                if (rest != null) {
-                    return rest;
+                Message catchUp = createCatchUpAppend(transfer, request);
+                if (catchUp != null) {
+                    return catchUp;
                 }
                 transfer.close();
             }
-            transfer = new Sending(
-                    wanted.transferId(), machine.openSnapshot(), config.limits().chunkBytes());
-            sending.put(wanted.to(), transfer);
-            raft.leadership().follower(wanted.to()).snapshotIndex = transfer.source.lastIncludedIndex();
+            transfer = new OutgoingSnapshot(
+                    request.transferId(),
+                    machine.openSnapshot(),
+                    config.limits().chunkBytes());
+            outgoingSnapshots.put(request.to(), transfer);
+            raft.leaderState().progressOf(request.to()).snapshotIndex = transfer.source.lastIncludedIndex();
         }
-        if (!transfer.seek(wanted.offset(), config.limits().chunkBytes())) {
-            endTransfer(wanted.to());
-            raft.leadership().transferLost(wanted.to(), wanted.transferId());
+        if (!transfer.seek(request.offset(), config.limits().chunkBytes())) {
+            closeOutgoingSnapshot(request.to());
+            raft.leaderState().restartSnapshotTransfer(request.to(), request.transferId());
             return null;
         }
         return new Message.InstallSnapshot(
@@ -409,34 +418,35 @@ final class Replica {
                 transfer.transferId,
                 transfer.offset,
                 transfer.chunk,
-                transfer.done(),
-                transfer.done() ? (int) transfer.digest.getValue() : 0,
-                wanted.round());
+                transfer.isLastChunk(),
+                transfer.isLastChunk() ? (int) transfer.digest.getValue() : 0,
+                request.round());
     }
 
     /**
      * Returns an AppendEntries message with retained entries that bridge the gap between the follower's installed
      * snapshot and the leader's compacted log, or null if they are not available.
      */
-    private Message behind(Sending transfer, Ready.ChunkWanted wanted) {
-        Progress follower = raft.leadership().follower(wanted.to());
+    private Message createCatchUpAppend(OutgoingSnapshot transfer, Ready.ChunkRequest request) {
+        Progress follower = raft.leaderState().progressOf(request.to());
         long last = follower.matchIndex;
         long included = transfer.source.lastIncludedIndex();
-        if (last < included || transfer.keptTo < raft.log.start().index()) {
+        if (last < included || transfer.lastRetainedIndex < raft.log.start().index()) {
             return null;
         }
         // Send no more than the follower applies in one iteration, or unapplied entries would accumulate in its log
         // (HAZARDS A1).
-        long most = Math.min(config.limits().messageBytes(), config.limits().applyBytes());
-        List<Entry> entries = transfer.source.kept(last + 1, most);
+        long maxBytes =
+                Math.min(config.limits().maxMessageBytes(), config.limits().maxApplyBytes());
+        List<Entry> entries = transfer.source.readRetainedEntries(last + 1, maxBytes);
         if (entries.isEmpty()) {
             return null; // The snapshot was open for too long and has expired.
         }
-        transfer.goOn(last);
+        transfer.onRetainedEntriesSent(last);
         follower.snapshotIndex = last + 1;
         long lastTerm = last == included
                 ? transfer.source.lastIncludedTerm()
-                : transfer.source.kept(last, 0).get(0).term();
+                : transfer.source.readRetainedEntries(last, 0).get(0).term();
         return new Message.AppendEntries(
                 raft.currentTerm(),
                 config.nodeId(),
@@ -445,31 +455,31 @@ final class Replica {
                 entries,
                 raft.commitIndex(),
                 raft.log.lastIndex(),
-                wanted.round());
+                request.round());
     }
 
     /**
      * Closes the snapshot transfers whose follower no longer needs a snapshot or has been unresponsive for too long.
      */
-    void closeTransfers(long nowMs) {
-        if (sending.isEmpty()) {
+    void closeStaleSnapshots(long nowMs) {
+        if (outgoingSnapshots.isEmpty()) {
             return;
         }
-        sending.keySet().stream()
-                .filter(nodeId -> !raft.leads() || !raft.leadership().sendsSnapshotTo(nodeId, nowMs))
+        outgoingSnapshots.keySet().stream()
+                .filter(nodeId -> !raft.isLeader() || !raft.leaderState().isSendingSnapshotTo(nodeId, nowMs))
                 .toList()
                 .forEach(nodeId -> {
-                    if (raft.leads()) {
+                    if (raft.isLeader()) {
                         // A transfer id identifies one specific snapshot, so assign a new id. A follower must not
                         // combine chunks of different snapshots (HAZARDS S10).
-                        raft.leadership().transferLost(nodeId, sending.get(nodeId).transferId);
+                        raft.leaderState().restartSnapshotTransfer(nodeId, outgoingSnapshots.get(nodeId).transferId);
                     }
-                    endTransfer(nodeId);
+                    closeOutgoingSnapshot(nodeId);
                 });
     }
 
-    private void endTransfer(int to) {
-        Sending transfer = sending.remove(to);
+    private void closeOutgoingSnapshot(int to) {
+        OutgoingSnapshot transfer = outgoingSnapshots.remove(to);
         if (transfer != null) {
             transfer.close();
         }
@@ -478,15 +488,15 @@ final class Replica {
     // --- incoming snapshots ---
 
     /** A snapshot that is being received from the leader. It accepts only chunks of its own transfer (HAZARDS S10). */
-    private static final class Receiving {
+    private static final class IncomingSnapshot {
         private final long term;
         private final long transferId;
         private final long lastIncludedIndex;
-        private final StateMachine.Sink sink;
+        private final StateMachine.SnapshotSink sink;
         private final CRC32C digest = new CRC32C();
         private long offset;
 
-        Receiving(Message.InstallSnapshot first, StateMachine.Sink sink) {
+        IncomingSnapshot(Message.InstallSnapshot first, StateMachine.SnapshotSink sink) {
             this.term = first.term();
             this.transferId = first.transferId();
             this.lastIncludedIndex = first.lastIncludedIndex();
@@ -497,50 +507,50 @@ final class Replica {
          * Returns true if the chunk is a delayed one from a transfer that the leader has abandoned. Transfer ids
          * increase within a term.
          */
-        boolean isLaterThan(Message.InstallSnapshot chunk) {
+        boolean supersedes(Message.InstallSnapshot chunk) {
             return term == chunk.term() && transferId > chunk.transferId();
         }
 
-        boolean isOf(Message.InstallSnapshot chunk) {
+        boolean isSameTransfer(Message.InstallSnapshot chunk) {
             return term == chunk.term() && transferId == chunk.transferId();
         }
     }
 
-    private void receiveChunk(int from, Message.InstallSnapshot chunk) {
-        if (receiving != null && receiving.isLaterThan(chunk)) {
+    private void receiveSnapshotChunk(int from, Message.InstallSnapshot chunk) {
+        if (incomingSnapshot != null && incomingSnapshot.supersedes(chunk)) {
             return;
         }
-        if (receiving == null || !receiving.isOf(chunk)) {
+        if (incomingSnapshot == null || !incomingSnapshot.isSameTransfer(chunk)) {
             if (chunk.offset() != 0) {
-                raft.answerChunk(from, chunk, 0);
+                raft.sendInstallSnapshotReply(from, chunk, 0);
                 return;
             }
-            dropReceived();
-            receiving =
-                    new Receiving(chunk, machine.receiveSnapshot(chunk.lastIncludedIndex(), chunk.lastIncludedTerm()));
+            abortIncomingSnapshot();
+            incomingSnapshot = new IncomingSnapshot(
+                    chunk, machine.receiveSnapshot(chunk.lastIncludedIndex(), chunk.lastIncludedTerm()));
         }
-        if (chunk.offset() != receiving.offset) {
-            raft.answerChunk(from, chunk, receiving.offset);
+        if (chunk.offset() != incomingSnapshot.offset) {
+            raft.sendInstallSnapshotReply(from, chunk, incomingSnapshot.offset);
             return;
         }
-        receiving.sink.write(chunk.data());
-        receiving.digest.update(chunk.data(), 0, chunk.data().length);
-        receiving.offset += chunk.data().length;
+        incomingSnapshot.sink.write(chunk.data());
+        incomingSnapshot.digest.update(chunk.data(), 0, chunk.data().length);
+        incomingSnapshot.offset += chunk.data().length;
         if (!chunk.done()) {
-            raft.answerChunk(from, chunk, receiving.offset);
-        } else if ((int) receiving.digest.getValue() != chunk.digest()) {
-            dropReceived();
-            raft.answerChunk(from, chunk, 0);
+            raft.sendInstallSnapshotReply(from, chunk, incomingSnapshot.offset);
+        } else if ((int) incomingSnapshot.digest.getValue() != chunk.digest()) {
+            abortIncomingSnapshot();
+            raft.sendInstallSnapshotReply(from, chunk, 0);
         } else {
-            raft.installSnapshot(from, chunk, receiving.sink);
-            receiving = null;
+            raft.installSnapshot(from, chunk, incomingSnapshot.sink);
+            incomingSnapshot = null;
         }
     }
 
-    void dropReceived() {
-        if (receiving != null) {
-            receiving.sink.abort();
-            receiving = null;
+    void abortIncomingSnapshot() {
+        if (incomingSnapshot != null) {
+            incomingSnapshot.sink.abort();
+            incomingSnapshot = null;
         }
     }
 }

@@ -30,13 +30,13 @@ public interface StateMachine {
      * Opens an immutable point-in-time view of the state to send to a follower. This must be cheap. The caller closes
      * the view.
      */
-    Source openSnapshot();
+    SnapshotSource openSnapshot();
 
     /** Starts receiving a snapshot. The current state stays in use until {@link SnapshotSink#install()} is called. */
-    Sink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm);
+    SnapshotSink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm);
 
     /** An open snapshot that is read in chunks, at the pace of the follower that receives it. */
-    interface Source extends AutoCloseable {
+    interface SnapshotSource extends AutoCloseable {
         long lastIncludedIndex();
 
         long lastIncludedTerm();
@@ -52,13 +52,13 @@ public interface StateMachine {
          * does not need a second snapshot. They must be stored on disk, because they may not fit in memory. Each call
          * continues where the previous one ended. Never called inside {@link Store#applyAtomically}.
          */
-        void keep(List<Entry> entries);
+        void retainEntries(List<Entry> entries);
 
         /**
          * Returns retained entries starting at {@code index}, limited to {@code maxBytes} but at least one. Returns an
          * empty list if that entry was not retained.
          */
-        List<Entry> kept(long index, long maxBytes);
+        List<Entry> readRetainedEntries(long index, long maxBytes);
 
         @Override
         void close();
@@ -68,7 +68,7 @@ public interface StateMachine {
      * Receives a snapshot from the leader. Memory use is bounded because chunks are written to the store as they
      * arrive.
      */
-    interface Sink {
+    interface SnapshotSink {
         /** Appends the next chunk, exactly as {@link SnapshotSource#read} returned it on the leader. */
         void write(byte[] chunk);
 

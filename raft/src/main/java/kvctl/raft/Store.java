@@ -9,7 +9,7 @@ import java.util.List;
  */
 public interface Store extends AutoCloseable {
     /** Loads the persisted Raft state of a group. Called once per group, before anything is saved for it. */
-    Restored restore(int groupId);
+    RestoredState restore(int groupId);
 
     /**
      * Persists the changes in one atomic commit that survives power loss once this method returns. All groups share the
@@ -21,23 +21,23 @@ public interface Store extends AutoCloseable {
      * Runs state machine updates in one transaction, which is atomic but not necessarily durable. After a crash, the
      * state is that of some completed transaction, and the log contains all later entries.
      */
-    void apply(Runnable effects);
+    void applyAtomically(Runnable effects);
 
     /**
      * Stores a group's membership configuration as of its last applied entry. Must be called inside
      * {@link #applyAtomically}. The configuration is part of the applied state, so snapshots include it and installing
      * a snapshot replaces it (HAZARDS M8).
      */
-    void members(int groupId, Members members);
+    void saveMembers(int groupId, Members members);
 
     /** Returns the membership configuration stored with a group's applied state, or null if there is none yet. */
-    Members members(int groupId);
+    Members loadMembers(int groupId);
 
     /**
      * Records that a replica has caught up with a leader. From the next {@link #save} on, it is no longer
      * {@linkplain RestoredState#recovering() recovering}, even after a restart.
      */
-    void recovered(int groupId);
+    void markRecovered(int groupId);
 
     @Override
     void close();
@@ -53,14 +53,19 @@ public interface Store extends AutoCloseable {
      * @param snapshot a received snapshot to install in the same commit, or null; {@code logStart} is then its last
      *     included entry
      */
-    record Save(int groupId, HardState hardState, LogStart logStart, List<Entry> entries, StateMachine.Sink install) {}
+    record Save(
+            int groupId,
+            HardState hardState,
+            LogStart logStart,
+            List<Entry> entries,
+            StateMachine.SnapshotSink snapshot) {}
 
     /**
      * The index and term of the entry just before the first entry in the log: the last compacted entry, or (0, 0) if
      * the log has never been compacted.
      */
     record LogStart(long index, long term) {
-        public static final LogStart BEGINNING = new LogStart(0, 0);
+        public static final LogStart INITIAL = new LogStart(0, 0);
     }
 
     /**
@@ -76,17 +81,18 @@ public interface Store extends AutoCloseable {
      * @param commitIndex the highest index that the disk records as committed; the state machine may not have applied
      *     all of those entries
      */
-    record Restored(
+    record RestoredState(
             HardState hardState,
             LogStart logStart,
             List<Entry> entries,
-            boolean forgetful,
-            long replica,
-            long committed) {
-        public static final Restored NOTHING = new Restored(HardState.INITIAL, LogStart.BEGINNING, List.of(), false);
+            boolean recovering,
+            long replicaId,
+            long commitIndex) {
+        public static final RestoredState EMPTY =
+                new RestoredState(HardState.INITIAL, LogStart.INITIAL, List.of(), false);
 
-        public Restored(HardState hardState, LogStart logStart, List<Entry> entries, boolean forgetful) {
-            this(hardState, logStart, entries, forgetful, 0, 0);
+        public RestoredState(HardState hardState, LogStart logStart, List<Entry> entries, boolean recovering) {
+            this(hardState, logStart, entries, recovering, 0, 0);
         }
     }
 }

@@ -11,17 +11,17 @@ final class VoteTally {
     private final TreeSet<Integer> refused = new TreeSet<>();
 
     /** Records a voter's reply. Only the first reply from each voter counts. */
-    void add(int nodeId, boolean voteGranted) {
+    void recordVote(int nodeId, boolean voteGranted) {
         if (!granted.contains(nodeId) && !refused.contains(nodeId)) {
             (voteGranted ? granted : refused).add(nodeId);
         }
     }
 
-    boolean won(Quorum quorum) {
-        return quorum.reached(granted::contains);
+    boolean hasWon(Quorum quorum) {
+        return quorum.isReached(granted::contains);
     }
 
-    boolean lost(Quorum quorum) {
-        return quorum.lost(refused::contains);
+    boolean hasLost(Quorum quorum) {
+        return quorum.isImpossible(refused::contains);
     }
 }

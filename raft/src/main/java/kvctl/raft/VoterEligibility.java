@@ -12,9 +12,9 @@ import java.util.Set;
 final class VoterEligibility {
     private final RaftLog log;
     private final Members.Member self;
-    private boolean forgetful;
+    private boolean recovering;
     /** The members that have acted as leader with a log that conflicts with locally committed entries. */
-    private final Set<Members.Member> contradicting = new HashSet<>();
+    private final Set<Members.Member> divergentLeaders = new HashSet<>();
 
     /**
      * The index that a recovering replica must reach: the last index of the current term's leader at first contact, or
@@ -22,10 +22,10 @@ final class VoterEligibility {
      */
     private long catchUpIndex = -1;
 
-    VoterEligibility(RaftLog log, Members.Member self, boolean forgetful) {
+    VoterEligibility(RaftLog log, Members.Member self, boolean recovering) {
         this.log = log;
         this.self = self;
-        this.forgetful = forgetful;
+        this.recovering = recovering;
     }
 
     /**
@@ -33,18 +33,18 @@ final class VoterEligibility {
      * contains its replica id. It then has every entry committed before it joined, including everything that an earlier
      * replica on its node may have acknowledged.
      */
-    boolean counts(long commitIndex) {
-        return !forgetful
-                && (log.members().names(self)
-                        || log.configurations().anySince(commitIndex, members -> members.names(self)));
+    boolean countsInQuorum(long commitIndex) {
+        return !recovering
+                && (log.members().contains(self)
+                        || log.memberHistory().anyMatchSince(commitIndex, members -> members.contains(self)));
     }
 
     /**
      * Returns true if this replica may start an election. A voter that is being removed still may until its removal is
      * committed, because it could be the only one that has all entries (M5).
      */
-    boolean mayLead(long commitIndex) {
-        return !forgetful && log.configurations().anySince(commitIndex, members -> members.isVoter(self));
+    boolean canCampaign(long commitIndex) {
+        return !recovering && log.memberHistory().anyMatchSince(commitIndex, members -> members.isVoter(self));
     }
 
     /**
@@ -52,19 +52,19 @@ final class VoterEligibility {
      * diverged. In that case one of the two replicas was restarted from an outdated disk. The majority decides which
      * history survives, so this replica neither follows that leader nor votes for it (HAZARDS D20).
      */
-    boolean agreesWith(Message.AppendEntries append, long commitIndex) {
-        if (log.contradicts(append, commitIndex)) {
-            contradicting.add(member(append.leaderId()));
+    boolean checkLeaderLog(Message.AppendEntries append, long commitIndex) {
+        if (log.divergesFrom(append, commitIndex)) {
+            divergentLeaders.add(memberOnNode(append.leaderId()));
         }
-        return mayFollow(append.leaderId());
+        return canFollow(append.leaderId());
     }
 
     /**
      * Returns false if the node's log has conflicted with locally committed entries and its replica has not been
      * replaced since.
      */
-    boolean mayFollow(int nodeId) {
-        return contradicting.isEmpty() || !contradicting.contains(member(nodeId));
+    boolean canFollow(int nodeId) {
+        return divergentLeaders.isEmpty() || !divergentLeaders.contains(memberOnNode(nodeId));
     }
 
     /**
@@ -72,48 +72,48 @@ final class VoterEligibility {
      * entries, which may be the last copy. A snapshot that ends after the commit index but in an older term also proves
      * divergence, because terms never decrease.
      */
-    boolean mayInstall(Message.InstallSnapshot chunk, long commitIndex) {
+    boolean canInstallSnapshot(Message.InstallSnapshot chunk, long commitIndex) {
         if (chunk.lastIncludedIndex() > commitIndex && chunk.lastIncludedTerm() < log.term(commitIndex)) {
-            contradicting.add(member(chunk.leaderId()));
+            divergentLeaders.add(memberOnNode(chunk.leaderId()));
         }
-        return contradictedBy() == HardState.NOBODY;
+        return divergentLeaderId() == HardState.NO_NODE;
     }
 
-    boolean mayVoteFor(int nodeId, long commitIndex) {
-        return counts(commitIndex) && mayFollow(nodeId);
+    boolean canVoteFor(int nodeId, long commitIndex) {
+        return countsInQuorum(commitIndex) && canFollow(nodeId);
     }
 
     /**
      * Returns the id of a node that this replica refuses to follow because its log has diverged, or 0 if there is none.
      */
-    int contradictedBy() {
-        for (Members.Member member : contradicting) {
-            if (!mayFollow(member.nodeId())) {
+    int divergentLeaderId() {
+        for (Members.Member member : divergentLeaders) {
+            if (!canFollow(member.nodeId())) {
                 return member.nodeId();
             }
         }
-        return HardState.NOBODY;
+        return HardState.NO_NODE;
     }
 
-    private Members.Member member(int nodeId) {
+    private Members.Member memberOnNode(int nodeId) {
         Members.Member member = log.members().member(nodeId);
         return member == null ? new Members.Member(nodeId, 0) : member;
     }
 
-    boolean isForgetful() {
-        return forgetful;
+    boolean isRecovering() {
+        return recovering;
     }
 
     /**
      * Resets the recovery target at the start of a new term, because the new leader's log may differ from the previous
      * leader's.
      */
-    void termBegins() {
+    void onNewTerm() {
         catchUpIndex = -1;
     }
 
-    void hears(Message.AppendEntries append) {
-        if (forgetful && catchUpIndex < 0) {
+    void recordCatchUpTarget(Message.AppendEntries append) {
+        if (recovering && catchUpIndex < 0) {
             catchUpIndex = append.leaderLastIndex();
         }
     }
@@ -122,22 +122,22 @@ final class VoterEligibility {
      * Returns true if this replica is recovering and again has every entry that it may have acknowledged. It may count
      * toward quorums once that is durable.
      */
-    boolean hasCaughtUp(long provenIndex) {
-        return forgetful && catchUpIndex >= 0 && provenIndex >= catchUpIndex;
+    boolean canFinishRecovery(long verifiedIndex) {
+        return recovering && catchUpIndex >= 0 && verifiedIndex >= catchUpIndex;
     }
 
-    void countAgain() {
-        forgetful = false;
-        log.isWhole();
+    void finishRecovery() {
+        recovering = false;
+        log.onRecoveryFinished();
     }
 
     /**
      * Returns false if the state machine may be missing data that was readable on this replica before it restarted
      * (HAZARDS C4).
      */
-    boolean holdsAllAppliedBefore(long lastApplied) {
-        return !forgetful
-                && lastApplied >= log.appliedBefore()
-                && log.configurations().at(lastApplied).names(self);
+    boolean isFullyRestored(long lastApplied) {
+        return !recovering
+                && lastApplied >= log.maxAppliedBeforeRestart()
+                && log.memberHistory().at(lastApplied).contains(self);
     }
 }

@@ -16,151 +16,158 @@ import kvctl.raft.ReadFreshness;
  */
 final class ClientResultChecker {
     private final Map<Long, Long> appliedAt = new HashMap<>();
-    private final Set<Long> neverToBeApplied = new HashSet<>();
+    private final Set<Long> rejectedIds = new HashSet<>();
     /** Maps a virtual time in microseconds to the highest log index that had been acknowledged to a client by then. */
     private final TreeMap<Long, Long> acknowledgedAt = new TreeMap<>();
     /** Maps a node id to its applied index at the last time the node reported its state as readable. */
-    private final Map<Integer, Long> shown = new HashMap<>();
+    private final Map<Integer, Long> lastReadableIndex = new HashMap<>();
 
     private long lastId;
-    private long acknowledged;
-    private long proposals;
-    private long reads;
-    private long unknown;
-    private long refused;
+    private long acknowledgedIndex;
+    private long successfulProposals;
+    private long grantedReads;
+    private long unknownOutcomes;
+    private long rejectedProposals;
 
     /** Creates a command with a new unique id. The command has {@code size} bytes, but at least 8. */
-    byte[] command(int size) {
+    byte[] newCommand(int size) {
         return ByteBuffer.allocate(Math.max(size, Long.BYTES))
                 .putLong(0, ++lastId)
                 .array();
     }
 
-    private static long id(byte[] command) {
+    private static long commandId(byte[] command) {
         return ByteBuffer.wrap(command).getLong();
     }
 
     /** Returns the highest log index of any proposal that was acknowledged to a client. */
-    long acknowledged() {
-        return acknowledged;
+    long acknowledgedIndex() {
+        return acknowledgedIndex;
     }
 
     /** Returns the number of proposals that completed successfully. */
-    long proposals() {
-        return proposals;
+    long successfulProposals() {
+        return successfulProposals;
     }
 
     /** Returns the number of linearizable reads that were granted. */
-    long reads() {
-        return reads;
+    long grantedReads() {
+        return grantedReads;
     }
 
     /**
      * Returns the number of proposals that failed with an unknown outcome, excluding those pending on nodes that
      * crashed.
      */
-    long unknown() {
-        return unknown;
+    long unknownOutcomes() {
+        return unknownOutcomes;
     }
 
     /** Returns the number of proposals that definitely failed. */
-    long refused() {
-        return refused;
+    long rejectedProposals() {
+        return rejectedProposals;
     }
 
     /**
      * Records that an entry was applied for the first time on any replica. Checks that its command was neither applied
      * before nor reported as definitely failed.
      */
-    void applied(Entry entry) {
+    void onFirstApply(Entry entry) {
         if (entry.kind() != Entry.Kind.COMMAND || entry.command().length < Long.BYTES) {
             return;
         }
-        long id = id(entry.command());
-        Long before = appliedAt.put(id, entry.index());
+        long id = commandId(entry.command());
+        Long previousIndex = appliedAt.put(id, entry.index());
         InvariantChecker.require(
-                before == null, Property.ANSWER_IS_TRUE, "command %d is at %d and at %d", id, before, entry.index());
+                previousIndex == null,
+                RaftProperty.ANSWER_IS_TRUE,
+                "command %d is at %d and at %d",
+                id,
+                previousIndex,
+                entry.index());
         InvariantChecker.require(
-                !neverToBeApplied.contains(id),
-                Property.ANSWER_IS_TRUE,
+                !rejectedIds.contains(id),
+                RaftProperty.ANSWER_IS_TRUE,
                 "command %d at %d was said never to be applied",
                 id,
                 entry.index());
     }
 
     /** Checks that a proposal reported as successful was applied at the reported index and received its own reply. */
-    void done(byte[] command, long index, Object reply, long nowUs) {
-        proposals++;
-        if (index > acknowledged) {
-            acknowledged = index;
+    void onProposalSucceeded(byte[] command, long index, Object reply, long nowUs) {
+        successfulProposals++;
+        if (index > acknowledgedIndex) {
+            acknowledgedIndex = index;
             acknowledgedAt.put(nowUs, index);
         }
-        Long at = appliedAt.get(id(command));
+        Long appliedIndex = appliedAt.get(commandId(command));
         InvariantChecker.require(
-                at != null && at == index && SimMachine.reply(command).equals(reply),
-                Property.ANSWER_IS_TRUE,
+                appliedIndex != null
+                        && appliedIndex == index
+                        && SimStateMachine.replyFor(command).equals(reply),
+                RaftProperty.ANSWER_IS_TRUE,
                 "command %d is answered for index %d with %s, but was applied at %s",
-                id(command),
+                commandId(command),
                 index,
                 reply,
-                at);
+                appliedIndex);
     }
 
-    void failed(byte[] command, CompletionCallback.Failure why) {
-        if (!why.definite()) {
-            unknown++;
+    void onProposalFailed(byte[] command, CompletionCallback.Failure reason) {
+        if (!reason.isDefinite()) {
+            unknownOutcomes++;
             return;
         }
-        refused++;
+        rejectedProposals++;
         InvariantChecker.require(
-                !appliedAt.containsKey(id(command)),
-                Property.ANSWER_IS_TRUE,
+                !appliedAt.containsKey(commandId(command)),
+                RaftProperty.ANSWER_IS_TRUE,
                 "command %d failed with %s, but was applied",
-                id(command),
-                why);
-        neverToBeApplied.add(id(command));
+                commandId(command),
+                reason);
+        rejectedIds.add(commandId(command));
     }
 
     /**
      * Checks that a granted read is linearizable: its read index must already be applied and must be at least the
      * highest index that was acknowledged when the read started.
      */
-    void read(long before, long index, long lastApplied) {
-        reads++;
+    void onReadGranted(long acknowledgedAtStart, long index, long lastApplied) {
+        grantedReads++;
         InvariantChecker.require(
-                index >= before && lastApplied >= index,
-                Property.LINEARIZABLE_READ,
+                index >= acknowledgedAtStart && lastApplied >= index,
+                RaftProperty.LINEARIZABLE_READ,
                 "read at index %d, applied %d, began when %d was acknowledged",
                 index,
                 lastApplied,
-                before);
+                acknowledgedAtStart);
     }
 
     /**
      * Checks the freshness that a replica reports for local reads. Its readable state must never move backwards, and
      * must include every write acknowledged before the reported age (HAZARDS C4, C10).
      */
-    void looked(int nodeId, ReadFreshness recency, long lastApplied, long nowUs) {
-        if (recency.isWhole()) {
-            Long before = shown.put(nodeId, lastApplied);
+    void checkFreshness(int nodeId, ReadFreshness freshness, long lastApplied, long nowUs) {
+        if (freshness.isFullyRestored()) {
+            Long previousIndex = lastReadableIndex.put(nodeId, lastApplied);
             InvariantChecker.require(
-                    before == null || before <= lastApplied,
-                    Property.AS_OLD_AS_SAID,
+                    previousIndex == null || previousIndex <= lastApplied,
+                    RaftProperty.AS_OLD_AS_SAID,
                     "S%d showed what it had applied up to %d, and now up to %d",
                     nodeId,
-                    before,
+                    previousIndex,
                     lastApplied);
         }
-        if (recency.ageMs() < nowUs / 1000) {
-            Map.Entry<Long, Long> then = acknowledgedAt.floorEntry(nowUs - recency.ageMs() * 1000);
+        if (freshness.ageMs() < nowUs / 1000) {
+            Map.Entry<Long, Long> required = acknowledgedAt.floorEntry(nowUs - freshness.ageMs() * 1000);
             InvariantChecker.require(
-                    then == null || then.getValue() <= lastApplied,
-                    Property.AS_OLD_AS_SAID,
+                    required == null || required.getValue() <= lastApplied,
+                    RaftProperty.AS_OLD_AS_SAID,
                     "S%d has applied %d and says that this is no older than %d ms, when %d was acknowledged",
                     nodeId,
                     lastApplied,
-                    recency.ageMs(),
-                    then == null ? 0 : then.getValue());
+                    freshness.ageMs(),
+                    required == null ? 0 : required.getValue());
         }
     }
 }

@@ -15,7 +15,7 @@ import java.util.function.Predicate;
  * @param isMinimal true if removing any single remaining element makes the failure disappear; false if the attempt
  *     limit was reached first
  */
-public record DeltaDebugger(List<Integer> left, int tries, boolean isMinimal) {
+public record DeltaDebugger(List<Integer> remaining, int attempts, boolean isMinimal) {
     /**
      * Searches for a minimal subset of {@code all} that still fails.
      *
@@ -23,34 +23,34 @@ public record DeltaDebugger(List<Integer> left, int tries, boolean isMinimal) {
      * @param fails tests whether a subset fails; must be deterministic
      * @param maxAttempts the maximum number of subsets to test, at least 1
      */
-    public static DeltaDebugger of(List<Integer> all, Predicate<Set<Integer>> fails, int triesMax) {
-        List<Integer> left = List.copyOf(all);
+    public static DeltaDebugger minimize(List<Integer> all, Predicate<Set<Integer>> fails, int maxAttempts) {
+        List<Integer> remaining = List.copyOf(all);
         Set<List<Integer>> passed = new HashSet<>();
-        int tries = 0;
-        int size = left.size();
-        while (size > 0) {
-            boolean fewerNow = false;
+        int attempts = 0;
+        int chunkSize = remaining.size();
+        while (chunkSize > 0) {
+            boolean reduced = false;
             int from = 0;
-            while (from < left.size()) {
-                List<Integer> fewer = new ArrayList<>(left.subList(0, from));
-                fewer.addAll(left.subList(Math.min(from + size, left.size()), left.size()));
-                if (passed.contains(fewer)) {
-                    from += size;
-                } else if (tries == triesMax) {
-                    return new DeltaDebugger(left, tries, false);
+            while (from < remaining.size()) {
+                List<Integer> candidate = new ArrayList<>(remaining.subList(0, from));
+                candidate.addAll(remaining.subList(Math.min(from + chunkSize, remaining.size()), remaining.size()));
+                if (passed.contains(candidate)) {
+                    from += chunkSize;
+                } else if (attempts == maxAttempts) {
+                    return new DeltaDebugger(remaining, attempts, false);
                 } else {
-                    tries++;
-                    if (fails.test(Set.copyOf(fewer))) {
-                        left = fewer;
-                        fewerNow = true;
+                    attempts++;
+                    if (fails.test(Set.copyOf(candidate))) {
+                        remaining = candidate;
+                        reduced = true;
                     } else {
-                        passed.add(fewer);
-                        from += size;
+                        passed.add(candidate);
+                        from += chunkSize;
                     }
                 }
             }
-            size = size == 1 ? fewerNow ? 1 : 0 : Math.min(size, left.size()) / 2;
+            chunkSize = chunkSize == 1 ? reduced ? 1 : 0 : Math.min(chunkSize, remaining.size()) / 2;
         }
-        return new DeltaDebugger(left, tries, true);
+        return new DeltaDebugger(remaining, attempts, true);
     }
 }

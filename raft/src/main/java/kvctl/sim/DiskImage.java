@@ -21,7 +21,7 @@ final class DiskImage {
             HardState hardState,
             Store.LogStart logStart,
             List<Entry> entries,
-            SimMachine.State state,
+            SimStateMachine.State state,
             Members members) {
         long digest() {
             long digest = hardState == null ? 0 : Trace.mix(hardState.currentTerm(), hardState.votedFor());
@@ -36,25 +36,25 @@ final class DiskImage {
         public String toString() {
             List<String> parts = new ArrayList<>();
             if (hardState != null) {
-                String vote = hardState.votedFor() == HardState.NOBODY ? "none" : "S" + hardState.votedFor();
+                String vote = hardState.votedFor() == HardState.NO_NODE ? "none" : "S" + hardState.votedFor();
                 parts.add("term " + hardState.currentTerm() + " vote " + vote);
             }
             if (logStart != null) {
                 parts.add((state == null ? "log start " : "snapshot ") + logStart.index() + ":" + logStart.term());
             }
             if (!entries.isEmpty()) {
-                parts.add("entries " + MessageInfo.text(entries));
+                parts.add("entries " + MessageInfo.format(entries));
             }
             return String.join(", ", parts);
         }
     }
 
     /** The hard state, log and applied state of one Raft group. */
-    static final class Group {
+    static final class GroupState {
         HardState hardState = HardState.INITIAL;
-        Store.LogStart start = Store.LogStart.BEGINNING;
+        Store.LogStart start = Store.LogStart.INITIAL;
         final ArrayList<Entry> entries = new ArrayList<>();
-        SimMachine.State state = SimMachine.State.EMPTY;
+        SimStateMachine.State state = SimStateMachine.State.EMPTY;
         /** The membership as of the applied state, or null if none has been applied. */
         Members members;
 
@@ -96,12 +96,12 @@ final class DiskImage {
             return entries.get((int) (index - start.index() - 1));
         }
 
-        void redo(Change change) {
+        void apply(Change change) {
             if (change.hardState() != null) {
                 hardState = change.hardState();
             }
             if (change.logStart() != null) {
-                startAt(change.logStart());
+                moveLogStart(change.logStart());
             }
             append(change.entries());
             if (change.state() != null) {
@@ -112,7 +112,7 @@ final class DiskImage {
             }
         }
 
-        private void startAt(Store.LogStart newStart) {
+        private void moveLogStart(Store.LogStart newStart) {
             if (term(newStart.index()) == newStart.term()) {
                 entries.subList(0, (int) (newStart.index() - start.index())).clear();
             } else {
@@ -135,7 +135,7 @@ final class DiskImage {
             entries.addAll(appended);
         }
 
-        private void copyFrom(Group other) {
+        private void copyFrom(GroupState other) {
             hardState = other.hardState;
             start = other.start;
             entries.clear();
@@ -145,19 +145,19 @@ final class DiskImage {
         }
     }
 
-    private final TreeMap<Integer, Group> groups = new TreeMap<>();
+    private final TreeMap<Integer, GroupState> groups = new TreeMap<>();
 
-    Group group(int groupId) {
-        return groups.computeIfAbsent(groupId, id -> new Group());
+    GroupState group(int groupId) {
+        return groups.computeIfAbsent(groupId, id -> new GroupState());
     }
 
     Set<Integer> groupIds() {
         return groups.keySet();
     }
 
-    void redo(List<Change> changes) {
+    void apply(List<Change> changes) {
         for (Change change : changes) {
-            group(change.groupId()).redo(change);
+            group(change.groupId()).apply(change);
         }
     }
 

@@ -20,7 +20,7 @@ final class EventQueue {
     }
 
     /** Returns the time of the next event. The queue must not be empty. */
-    long nextUs() {
+    long nextTimeUs() {
         return keys[0] >>> SEQUENCE_BITS;
     }
 

@@ -11,9 +11,9 @@ import java.util.random.RandomGenerator;
  * @param description a short human-readable description
  * @param steps the steps of the fault, applied in order at the same virtual time
  */
-public record Fault(Kind kind, String text, List<Part> parts) {
+public record Fault(Kind kind, String description, List<Step> steps) {
     /** Returned by an {@link Action} that needs no repair, or that arranges its own. */
-    public static final Runnable NO_END = () -> {};
+    public static final Runnable NO_REPAIR = () -> {};
 
     /** The types of fault that the simulator can inject. */
     public enum Kind {
@@ -69,10 +69,10 @@ public record Fault(Kind kind, String text, List<Part> parts) {
          */
         ASKED("asked");
 
-        private final String word;
+        private final String cliName;
 
-        Kind(String word) {
-            this.word = word;
+        Kind(String cliName) {
+            this.cliName = cliName;
         }
 
         /**
@@ -84,18 +84,18 @@ public record Fault(Kind kind, String text, List<Part> parts) {
         }
 
         /** Returns the name of this fault type on the command line. */
-        public String word() {
-            return word;
+        public String cliName() {
+            return cliName;
         }
     }
 
     /** Applies one step of a fault to the simulated system. */
-    public interface Deed {
+    public interface Action {
         /**
          * Applies the fault and returns the task that repairs it, or {@link #NO_REPAIR}. Returns null, without changing
          * anything, if the fault cannot be applied in the current state.
          */
-        Runnable doTo(Chaos.Target on);
+        Runnable applyTo(ChaosInjector.Target target);
     }
 
     /**
@@ -103,31 +103,32 @@ public record Fault(Kind kind, String text, List<Part> parts) {
      *
      * @param durationUs generates the time until the repair; called only after the action has been applied
      */
-    public record Part(Deed deed, ToLongFunction<RandomGenerator> lastsUs) {}
+    public record Step(Action action, ToLongFunction<RandomGenerator> durationUs) {}
 
     /** Creates a fault that consists of a single step. */
-    public static Fault of(Kind kind, String text, ToLongFunction<RandomGenerator> lastsUs, Deed deed) {
-        return new Fault(kind, text, List.of(new Part(deed, lastsUs)));
+    public static Fault of(Kind kind, String description, ToLongFunction<RandomGenerator> durationUs, Action action) {
+        return new Fault(kind, description, List.of(new Step(action, durationUs)));
     }
 
     /**
      * Returns a generator of exponentially distributed durations, in microseconds, with a mean of {@code meanMs}
      * milliseconds.
      */
-    public static ToLongFunction<RandomGenerator> about(int meanMs) {
-        return dice -> Simulation.exponential(dice, meanMs * 1000L);
+    public static ToLongFunction<RandomGenerator> randomDuration(int meanMs) {
+        return rng -> Simulation.sampleExponential(rng, meanMs * 1000L);
     }
 
     /**
      * Returns a generator of exponentially distributed durations, in microseconds, that uses each of the two given
      * means half of the time.
      */
-    static ToLongFunction<RandomGenerator> about(int oneMs, int otherMs) {
-        return dice -> about(dice.nextBoolean() ? oneMs : otherMs).applyAsLong(dice);
+    static ToLongFunction<RandomGenerator> randomDuration(int firstMeanMs, int secondMeanMs) {
+        return rng ->
+                randomDuration(rng.nextBoolean() ? firstMeanMs : secondMeanMs).applyAsLong(rng);
     }
 
     /** Creates a fault for which no repair is scheduled, because it needs none or arranges its own. */
-    public static Fault endless(Kind kind, String text, Deed deed) {
-        return of(kind, text, dice -> 0, deed);
+    public static Fault withoutRepair(Kind kind, String description, Action action) {
+        return of(kind, description, rng -> 0, action);
     }
 }

@@ -27,28 +27,28 @@ public record FaultRates(
         int slowDiskMs,
         double clockDrift,
         int transferMs) {
-    private static final double LEASE_DRIFT = 0.05;
+    private static final double MAX_LEASE_SAFE_DRIFT = 0.05;
 
     /** Generates random fault rates for a seed. */
-    public static FaultRates draw(SwarmRandom dice) {
+    public static FaultRates generate(SwarmRandom random) {
         return new FaultRates(
-                5 * dice.electionMs(),
-                dice.maybeOneOf(dice.times(500, 1_000, 3_000)),
-                dice.maybeOneOf(dice.times(4_000, 8_000)),
-                dice.random().nextInt(4) == 0 ? dice.oneOf(dice.times(1_000, 3_000)) : 0,
-                dice.maybeOneOf(dice.times(1_000, 3_000)),
-                dice.maybeOneOf(dice.times(400, 1_000, 3_000)),
-                dice.maybeOneOf(dice.times(1_000, 4_000)),
-                dice.maybeOneOf(dice.times(1_000, 4_000)),
-                dice.maybe(0.1),
-                dice.maybeOneOf(dice.times(300, 1_000, 3_000)));
+                5 * random.electionTimeoutMs(),
+                random.zeroOrOneOf(random.scaleToElectionTimeout(500, 1_000, 3_000)),
+                random.zeroOrOneOf(random.scaleToElectionTimeout(4_000, 8_000)),
+                random.random().nextInt(4) == 0 ? random.oneOf(random.scaleToElectionTimeout(1_000, 3_000)) : 0,
+                random.zeroOrOneOf(random.scaleToElectionTimeout(1_000, 3_000)),
+                random.zeroOrOneOf(random.scaleToElectionTimeout(400, 1_000, 3_000)),
+                random.zeroOrOneOf(random.scaleToElectionTimeout(1_000, 4_000)),
+                random.zeroOrOneOf(random.scaleToElectionTimeout(1_000, 4_000)),
+                random.zeroOrUpTo(0.1),
+                random.zeroOrOneOf(random.scaleToElectionTimeout(300, 1_000, 3_000)));
     }
 
     /**
      * Returns true if leader leases are safe with this clock drift. Leases require that no clock runs more than 10%
      * faster than another (HAZARDS C6).
      */
-    public boolean leasesHold() {
-        return clockDrift <= LEASE_DRIFT;
+    public boolean areLeasesSafe() {
+        return clockDrift <= MAX_LEASE_SAFE_DRIFT;
     }
 }

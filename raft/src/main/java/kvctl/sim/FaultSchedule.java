@@ -21,17 +21,18 @@ public final class FaultSchedule {
      * @param atUs the virtual time of the injection, or {@link #ALWAYS}
      * @param durationUs the time until the longest step of the fault was repaired; 0 if no repair was scheduled
      */
-    public record Row(int number, Fault.Kind kind, String text, long atUs, long lastsUs) {
+    public record InjectedFault(int number, Fault.Kind kind, String description, long atUs, long durationUs) {
         @Override
         public String toString() {
             String at = atUs == ALWAYS ? "always" : String.format(Locale.ROOT, "%,d ms", atUs / 1000);
-            String lasts = lastsUs == 0 ? "" : String.format(Locale.ROOT, "   for %,d ms", (lastsUs + 999) / 1000);
-            return String.format(Locale.ROOT, "#%-3d %9s  %s%s", number, at, text, lasts);
+            String duration =
+                    durationUs == 0 ? "" : String.format(Locale.ROOT, "   for %,d ms", (durationUs + 999) / 1000);
+            return String.format(Locale.ROOT, "#%-3d %9s  %s%s", number, at, description, duration);
         }
     }
 
     /** An attempt to inject a fault at a given virtual time. It is recorded even if no fault could be applied. */
-    static final class Firing {
+    static final class Injection {
         final long atUs;
 
         /** The generated fault, or null if the generator produced none. */
@@ -41,69 +42,69 @@ public final class FaultSchedule {
         int number;
 
         /** The duration of each step of the fault, or {@link #NOT_APPLIED} for a step that was not applied. */
-        final long[] lastsUs;
+        final long[] durationsUs;
 
-        static final long NOT_DONE = -1;
+        static final long NOT_APPLIED = -1;
 
-        Firing(long atUs, Fault fault) {
+        Injection(long atUs, Fault fault) {
             this.atUs = atUs;
             this.fault = fault;
-            this.lastsUs = new long[fault == null ? 0 : fault.parts().size()];
-            Arrays.fill(lastsUs, NOT_DONE);
+            this.durationsUs = new long[fault == null ? 0 : fault.steps().size()];
+            Arrays.fill(durationsUs, NOT_APPLIED);
         }
 
-        private Row row() {
+        private InjectedFault toInjectedFault() {
             long longestUs = 0;
-            for (long each : lastsUs) {
+            for (long each : durationsUs) {
                 longestUs = Math.max(longestUs, each);
             }
-            return new Row(number, fault.kind(), fault.text(), atUs, longestUs);
+            return new InjectedFault(number, fault.kind(), fault.description(), atUs, longestUs);
         }
     }
 
-    private final List<Row> standing = new ArrayList<>();
-    private final List<List<Firing>> streams = new ArrayList<>();
-    private final TreeMap<Integer, Firing> done = new TreeMap<>();
-    private final Map<Integer, List<Long>> restartsUs = new TreeMap<>();
+    private final List<InjectedFault> permanentFaults = new ArrayList<>();
+    private final List<List<Injection>> allSeries = new ArrayList<>();
+    private final TreeMap<Integer, Injection> applied = new TreeMap<>();
+    private final Map<Integer, List<Long>> downtimesUs = new TreeMap<>();
 
     /** Returns all faults that were injected, ordered by number. */
-    public List<Row> rows() {
-        List<Row> rows = new ArrayList<>(standing);
-        done.values().forEach(firing -> rows.add(firing.row()));
-        return rows;
+    public List<InjectedFault> injectedFaults() {
+        List<InjectedFault> faults = new ArrayList<>(permanentFaults);
+        applied.values().forEach(injection -> faults.add(injection.toInjectedFault()));
+        return faults;
     }
 
-    private int next() {
-        return standing.size() + done.size() + 1;
+    private int nextNumber() {
+        return permanentFaults.size() + applied.size() + 1;
     }
 
     /** Records a fault that is active during the whole run. */
-    void standing(Fault.Kind kind, String text) {
-        standing.add(new Row(next(), kind, text, ALWAYS, 0));
+    void addPermanentFault(Fault.Kind kind, String description) {
+        permanentFaults.add(new InjectedFault(nextNumber(), kind, description, ALWAYS, 0));
     }
 
     /** Starts recording a new series of periodically injected faults. */
-    List<Firing> stream() {
-        List<Firing> stream = new ArrayList<>();
-        streams.add(stream);
-        return stream;
+    List<Injection> newSeries() {
+        List<Injection> series = new ArrayList<>();
+        allSeries.add(series);
+        return series;
     }
 
-    List<Firing> stream(int number) {
+    List<Injection> seriesAt(int number) {
         // The recorded run failed before this series started.
-        return number < streams.size() ? streams.get(number) : List.of();
+        return number < allSeries.size() ? allSeries.get(number) : List.of();
     }
 
     /** Records that a fault was actually applied, and assigns it a number if it has none yet. */
-    void done(Firing firing) {
-        if (firing.number == 0) {
-            firing.number = next();
-            done.put(firing.number, firing);
+    void markApplied(Injection injection) {
+        if (injection.number == 0) {
+            injection.number = nextNumber();
+            applied.put(injection.number, injection);
         }
     }
 
     /** Returns the mutable list of a node's downtimes after disk errors, in the order in which the errors occurred. */
-    List<Long> restartsUs(int nodeId) {
-        return restartsUs.computeIfAbsent(nodeId, id -> new ArrayList<>());
+    List<Long> downtimesUs(int nodeId) {
+        return downtimesUs.computeIfAbsent(nodeId, id -> new ArrayList<>());
     }
 }

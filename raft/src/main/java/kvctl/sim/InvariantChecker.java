@@ -21,103 +21,104 @@ import kvctl.raft.RaftStatus;
  */
 final class InvariantChecker {
     /** The content, predecessor term and storage history of the log entry with a given index and term. */
-    private static final class Known {
+    private static final class EntryRecord {
         final Entry entry;
         final long prevTerm;
         /** The set of replicas that have ever stored the entry durably, as a bit mask; see {@link #replicaBit}. */
-        long disks;
+        long storedOnMask;
 
-        Known(Entry entry, long prevTerm) {
+        EntryRecord(Entry entry, long prevTerm) {
             this.entry = entry;
             this.prevTerm = prevTerm;
         }
     }
 
     /** The last observed state of a replica since its process started. */
-    private static final class Seen {
+    private static final class ObservedReplica {
         int incarnation = -1;
         long commitIndex;
         long lastApplied;
         long currentTerm;
-        boolean leading;
+        boolean isLeader;
         /** The membership in effect after the replica's last step, and the one in effect when it became leader. */
         Members members;
 
-        Members electedBy;
+        Members membersAtElection;
     }
 
     /**
      * The maximum allowed size of a log: its compaction thresholds plus an allowance for a batch that is already in
      * flight.
      */
-    private final long logBytesMax;
+    private final long maxLogBytes;
 
     private final int groupId;
     private final Map<Integer, SimDisk> disks;
-    private final Map<Long, Known> known = new HashMap<>();
+    private final Map<Long, EntryRecord> knownEntries = new HashMap<>();
     private final TreeMap<Long, Integer> leaders = new TreeMap<>();
     /** Maps a term to the highest index that the leader of that term committed. */
-    private final TreeMap<Long, Long> committedIn = new TreeMap<>();
+    private final TreeMap<Long, Long> commitIndexByTerm = new TreeMap<>();
 
     /** Maps a term and a candidate to the bit mask of the replicas that voted for it; see {@link #replicaBit}. */
     private final Map<Long, Long> votes = new HashMap<>();
 
-    private final MemberChecks members = new MemberChecks();
-    private final TreeMap<Integer, Seen> seen = new TreeMap<>();
-    private final ClientResultChecker answers = new ClientResultChecker();
+    private final MembershipChecker members = new MembershipChecker();
+    private final TreeMap<Integer, ObservedReplica> observedReplicas = new TreeMap<>();
+    private final ClientResultChecker clientResults = new ClientResultChecker();
     /** The term of the committed entry at each log index, and the state machine hash after applying that entry. */
     private long[] committedTerms = new long[64];
 
     private long[] stateHashes = new long[64];
-    private long committed;
-    private long applied;
+    private long highestCommitted;
+    private long highestApplied;
 
-    InvariantChecker(int groupId, Map<Integer, SimDisk> disks, long logBytesMax) {
+    InvariantChecker(int groupId, Map<Integer, SimDisk> disks, long maxLogBytes) {
         this.groupId = groupId;
         this.disks = disks;
-        this.logBytesMax = logBytesMax;
+        this.maxLogBytes = maxLogBytes;
     }
 
-    ClientResultChecker answers() {
-        return answers;
+    ClientResultChecker clientResults() {
+        return clientResults;
     }
 
     /** Returns the highest log index known to be committed. */
-    long committed() {
-        return committed;
+    long highestCommitted() {
+        return highestCommitted;
     }
 
     /** Returns the number of terms in which a leader was elected. */
-    int terms() {
+    int termsWithLeader() {
         return leaders.size();
     }
 
     /** Returns the bit that represents, in a set of replicas, the replica currently stored on the node's disk. */
-    private long bit(int nodeId) {
-        return MemberChecks.bit(new Members.Member(nodeId, disks.get(nodeId).replica()));
+    private long replicaBit(int nodeId) {
+        return MembershipChecker.replicaBit(
+                new Members.Member(nodeId, disks.get(nodeId).replicaId()));
     }
 
-    MemberChecks members() {
+    MembershipChecker membershipChecker() {
         return members;
     }
 
     /** Returns the committed entry at {@code index}. */
     Entry committedEntry(long index) {
-        return known.get(key(index, committedTerms[(int) index])).entry;
+        return knownEntries.get(packKey(index, committedTerms[(int) index])).entry;
     }
 
-    private static long key(long index, long term) {
+    private static long packKey(long index, long term) {
         return index << 24 | term;
     }
 
-    static void require(boolean holds, Property property, String what, Object... details) {
-        if (!holds) {
-            throw broken(property, what, details);
+    static void require(boolean condition, RaftProperty property, String format, Object... details) {
+        if (!condition) {
+            throw newViolation(property, format, details);
         }
     }
 
-    private static Violation broken(Property property, String what, Object... details) {
-        return new Violation(property, String.format(what, details));
+    private static PropertyViolationException newViolation(RaftProperty property, String format, Object... details) {
+        return new PropertyViolationException(property, String.format(format, details));
     }
 
     // --- log entries ---
@@ -126,17 +127,17 @@ final class InvariantChecker {
      * Checks the log matching property for entries that are being stored or sent, where {@code prevTerm} is the term of
      * the preceding entry.
      */
-    private void entriesSeen(long prevTerm, List<Entry> entries) {
+    private void checkLogMatching(long prevTerm, List<Entry> entries) {
         long previous = prevTerm;
         for (Entry entry : entries) {
-            Known first = known.get(key(entry.index(), entry.term()));
+            EntryRecord first = knownEntries.get(packKey(entry.index(), entry.term()));
             if (first == null) {
-                known.put(key(entry.index(), entry.term()), new Known(entry, previous));
-                members.seen(entry);
+                knownEntries.put(packKey(entry.index(), entry.term()), new EntryRecord(entry, previous));
+                members.onEntrySeen(entry);
             } else if (!first.entry.equals(entry) || first.prevTerm != previous) {
                 require(
                         first.prevTerm == previous && MessageInfo.digest(first.entry) == MessageInfo.digest(entry),
-                        Property.LOG_MATCHING,
+                        RaftProperty.LOG_MATCHING,
                         "entry %s behind term %d, and elsewhere %s behind term %d",
                         entry,
                         previous,
@@ -148,22 +149,22 @@ final class InvariantChecker {
     }
 
     /** Resets the observed state of a node when its process starts. */
-    void started(int nodeId) {
-        seen.put(nodeId, new Seen());
+    void onNodeStarted(int nodeId) {
+        observedReplicas.put(nodeId, new ObservedReplica());
     }
 
     /** Checks the leader append-only and log matching properties before a node writes a change to its disk. */
-    void saving(int nodeId, DiskImage.Change change) {
-        DiskImage.Group log = disks.get(nodeId).current(groupId);
+    void beforeSave(int nodeId, DiskImage.Change change) {
+        DiskImage.GroupState log = disks.get(nodeId).currentState(groupId);
         List<Entry> entries = change.entries();
-        Seen replica = seen.computeIfAbsent(nodeId, id -> new Seen());
-        boolean stillLeads = replica.leading
+        ObservedReplica replica = observedReplicas.computeIfAbsent(nodeId, id -> new ObservedReplica());
+        boolean isStillLeader = replica.isLeader
                 && (change.hardState() == null || change.hardState().currentTerm() == replica.currentTerm);
-        if (stillLeads) {
+        if (isStillLeader) {
             require(
                     change.state() == null
                             && (entries.isEmpty() || entries.get(0).index() == log.lastIndex() + 1),
-                    Property.LEADER_APPEND_ONLY,
+                    RaftProperty.LEADER_APPEND_ONLY,
                     "S%d leads term %d with a log up to %d and saves from %s on",
                     nodeId,
                     replica.currentTerm,
@@ -177,69 +178,69 @@ final class InvariantChecker {
         long prevTerm = change.logStart() != null && change.logStart().index() == prevIndex
                 ? change.logStart().term()
                 : log.term(prevIndex);
-        entriesSeen(prevTerm, entries);
+        checkLogMatching(prevTerm, entries);
     }
 
-    void durable(int nodeId, List<Entry> entries) {
+    void onEntriesDurable(int nodeId, List<Entry> entries) {
         for (Entry entry : entries) {
-            Known entryKnown = known.computeIfAbsent(
-                    key(entry.index(), entry.term()), id -> new Known(entry, prevTermOnDisk(nodeId, entry)));
-            entryKnown.disks |= bit(nodeId);
+            EntryRecord entryRecord = knownEntries.computeIfAbsent(
+                    packKey(entry.index(), entry.term()), id -> new EntryRecord(entry, prevTermOnDisk(nodeId, entry)));
+            entryRecord.storedOnMask |= replicaBit(nodeId);
         }
     }
 
     private long prevTermOnDisk(int nodeId, Entry entry) {
-        return disks.get(nodeId).current(groupId).term(entry.index() - 1);
+        return disks.get(nodeId).currentState(groupId).term(entry.index() - 1);
     }
 
     // --- messages ---
 
-    void sent(int from, Message message) {
+    void onMessageSent(int from, Message message) {
         SimDisk disk = disks.get(from);
-        DiskImage.Group durable = disk.durable(groupId);
-        if (disk.forgetful(groupId) && promises(message)) {
-            throw broken(Property.FORGETFUL_ABSTAINS, "S%d sends %s", from, MessageInfo.text(message));
+        DiskImage.GroupState durable = disk.durableState(groupId);
+        if (disk.isRecovering(groupId) && isForbiddenWhileRecovering(message)) {
+            throw newViolation(RaftProperty.FORGETFUL_ABSTAINS, "S%d sends %s", from, MessageInfo.format(message));
         }
         if (message instanceof Message.AppendEntries append) {
-            leads(from, append.term());
-            entriesSeen(append.prevLogTerm(), append.entries());
+            checkLeadership(from, append.term());
+            checkLogMatching(append.prevLogTerm(), append.entries());
         }
-        boolean wouldBe = message instanceof Message.PreVote
+        boolean usesProposedTerm = message instanceof Message.PreVote
                 || message instanceof Message.PreVoteReply reply && reply.voteGranted();
-        boolean logIsThere = !(message instanceof Message.AppendEntriesReply reply)
+        boolean logIsDurable = !(message instanceof Message.AppendEntriesReply reply)
                 || !reply.success()
                 || durable.lastIndex() >= reply.matchIndex()
                 || durable.hardState.currentTerm() > reply.term();
-        if (!logIsThere || !wouldBe && durable.hardState.currentTerm() < message.term()) {
-            throw broken(
-                    Property.DURABLE_BEFORE_SENT,
+        if (!logIsDurable || !usesProposedTerm && durable.hardState.currentTerm() < message.term()) {
+            throw newViolation(
+                    RaftProperty.DURABLE_BEFORE_SENT,
                     "S%d has term %d and a log up to %d on disk and sends %s",
                     from,
                     durable.hardState.currentTerm(),
                     durable.lastIndex(),
-                    MessageInfo.text(message));
+                    MessageInfo.format(message));
         }
         if (message instanceof Message.RequestVote request) {
-            voted(from, durable.hardState, request.term(), from);
+            checkVoteIsDurable(from, durable.hardState, request.term(), from);
         }
     }
 
     /** Records a vote granted to candidate {@code to}, and checks that the vote is durable on the voter's disk. */
-    void voteSent(int from, int to, Message.RequestVoteReply reply) {
+    void onVoteReplySent(int from, int to, Message.RequestVoteReply reply) {
         if (reply.voteGranted()) {
-            votes.merge(vote(to, reply.term()), bit(from), (a, b) -> a | b);
-            voted(from, disks.get(from).durable(groupId).hardState, reply.term(), to);
+            votes.merge(voteKey(to, reply.term()), replicaBit(from), (a, b) -> a | b);
+            checkVoteIsDurable(from, disks.get(from).durableState(groupId).hardState, reply.term(), to);
         }
     }
 
-    private static long vote(int candidate, long term) {
-        return key(term, candidate);
+    private static long voteKey(int candidate, long term) {
+        return packKey(term, candidate);
     }
 
-    private static void voted(int voter, HardState durable, long term, int candidate) {
+    private static void checkVoteIsDurable(int voter, HardState durable, long term, int candidate) {
         require(
                 durable.currentTerm() > term || durable.currentTerm() == term && durable.votedFor() == candidate,
-                Property.DURABLE_BEFORE_SENT,
+                RaftProperty.DURABLE_BEFORE_SENT,
                 "S%d votes for S%d in term %d with %s on disk",
                 voter,
                 candidate,
@@ -247,7 +248,7 @@ final class InvariantChecker {
                 durable);
     }
 
-    private static boolean promises(Message message) {
+    private static boolean isForbiddenWhileRecovering(Message message) {
         if (message instanceof Message.RequestVoteReply reply) {
             return reply.voteGranted();
         }
@@ -255,10 +256,10 @@ final class InvariantChecker {
             return reply.voteGranted();
         }
         if (message instanceof Message.AppendEntriesReply reply) {
-            return reply.counts();
+            return reply.countsInQuorum();
         }
         if (message instanceof Message.InstallSnapshotReply reply) {
-            return reply.counts();
+            return reply.countsInQuorum();
         }
         return !(message instanceof Message.TimeoutNow || message instanceof Message.ReadIndex);
     }
@@ -266,8 +267,8 @@ final class InvariantChecker {
     // --- replicas ---
 
     /** Checks the Raft state of a node after each step of its event loop. */
-    void stepped(int nodeId, int incarnation, RaftStatus status) {
-        Seen replica = seen.computeIfAbsent(nodeId, id -> new Seen());
+    void afterStep(int nodeId, int incarnation, RaftStatus status) {
+        ObservedReplica replica = observedReplicas.computeIfAbsent(nodeId, id -> new ObservedReplica());
         if (replica.incarnation != incarnation) {
             replica.incarnation = incarnation;
             replica.commitIndex = status.commitIndex();
@@ -280,8 +281,8 @@ final class InvariantChecker {
                 || status.currentTerm() < replica.currentTerm
                 || status.lastApplied() > status.commitIndex()
                 || status.commitIndex() > status.lastLogIndex()) {
-            throw broken(
-                    Property.COMMIT_MONOTONE,
+            throw newViolation(
+                    RaftProperty.COMMIT_MONOTONE,
                     "S%d went from commit %d, applied %d, term %d to %s",
                     nodeId,
                     replica.commitIndex,
@@ -289,30 +290,30 @@ final class InvariantChecker {
                     replica.currentTerm,
                     status);
         }
-        if (status.logBytes() > logBytesMax) {
-            throw broken(Property.BOUNDED, "log of S%d has %d bytes", nodeId, status.logBytes());
+        if (status.logBytes() > maxLogBytes) {
+            throw newViolation(RaftProperty.BOUNDED, "log of S%d has %d bytes", nodeId, status.logBytes());
         }
-        boolean leading = status.role() == RaftStatus.Role.LEADER;
-        if (leading) {
-            leads(nodeId, status.currentTerm());
-            if (!replica.leading || replica.currentTerm != status.currentTerm()) {
-                logIsComplete(nodeId, status.currentTerm());
-                goesByItsLog(nodeId, status.members());
-                replica.electedBy = status.members();
+        boolean isLeader = status.role() == RaftStatus.Role.LEADER;
+        if (isLeader) {
+            checkLeadership(nodeId, status.currentTerm());
+            if (!replica.isLeader || replica.currentTerm != status.currentTerm()) {
+                checkLeaderCompleteness(nodeId, status.currentTerm());
+                checkMembershipMatchesLog(nodeId, status.members());
+                replica.membersAtElection = status.members();
             }
         }
-        if (leading
-                && replica.leading
+        if (isLeader
+                && replica.isLeader
                 && replica.currentTerm == status.currentTerm()
                 && status.commitIndex() > replica.commitIndex) {
-            countedInOwnTerm(nodeId, status);
-            electedByQuorum(nodeId, status.currentTerm(), replica.electedBy);
+            checkCommitIsFromCurrentTerm(nodeId, status);
+            checkElectedByQuorum(nodeId, status.currentTerm(), replica.membersAtElection);
         }
-        commitsSeen(nodeId, replica, status);
+        checkNewCommits(nodeId, replica, status);
         replica.commitIndex = status.commitIndex();
         replica.lastApplied = status.lastApplied();
         replica.currentTerm = status.currentTerm();
-        replica.leading = leading;
+        replica.isLeader = isLeader;
         replica.members = status.members();
     }
 
@@ -321,14 +322,14 @@ final class InvariantChecker {
      * only once it is durable, because a sole voter elects itself before its vote is on disk, and if it crashes then,
      * another node may win that term.
      */
-    private void leads(int nodeId, long term) {
-        boolean isElected = disks.get(nodeId).durable(groupId).hardState.currentTerm() == term;
+    private void checkLeadership(int nodeId, long term) {
+        boolean isElected = disks.get(nodeId).durableState(groupId).hardState.currentTerm() == term;
         Integer leader = isElected ? leaders.putIfAbsent(term, nodeId) : leaders.get(term);
         if (leader != null && leader != nodeId) {
-            throw broken(Property.ELECTION_SAFETY, "S%d and S%d both lead term %d", leader, nodeId, term);
+            throw newViolation(RaftProperty.ELECTION_SAFETY, "S%d and S%d both lead term %d", leader, nodeId, term);
         }
-        if (disks.get(nodeId).forgetful(groupId)) {
-            throw broken(Property.FORGETFUL_ABSTAINS, "S%d leads term %d", nodeId, term);
+        if (disks.get(nodeId).isRecovering(groupId)) {
+            throw newViolation(RaftProperty.FORGETFUL_ABSTAINS, "S%d leads term %d", nodeId, term);
         }
     }
 
@@ -336,16 +337,16 @@ final class InvariantChecker {
      * Checks that a new leader has every entry committed in earlier terms. By the log matching property, it is enough
      * to check the last of those entries.
      */
-    private void logIsComplete(int nodeId, long term) {
-        Map.Entry<Long, Long> before = committedIn.lowerEntry(term);
+    private void checkLeaderCompleteness(int nodeId, long term) {
+        Map.Entry<Long, Long> before = commitIndexByTerm.lowerEntry(term);
         if (before == null) {
             return;
         }
         long index = before.getValue();
-        DiskImage.Group log = disks.get(nodeId).current(groupId);
+        DiskImage.GroupState log = disks.get(nodeId).currentState(groupId);
         require(
                 index <= log.start.index() || log.term(index) == committedTerms[(int) index],
-                Property.LEADER_COMPLETENESS,
+                RaftProperty.LEADER_COMPLETENESS,
                 "S%d leads term %d and its log of %d..%d lacks the committed entry %d:%d",
                 nodeId,
                 term,
@@ -355,11 +356,11 @@ final class InvariantChecker {
                 committedTerms[(int) index]);
     }
 
-    private void countedInOwnTerm(int nodeId, RaftStatus status) {
-        long term = disks.get(nodeId).current(groupId).term(status.commitIndex());
+    private void checkCommitIsFromCurrentTerm(int nodeId, RaftStatus status) {
+        long term = disks.get(nodeId).currentState(groupId).term(status.commitIndex());
         if (term != status.currentTerm()) {
-            throw broken(
-                    Property.COUNTED_IN_OWN_TERM,
+            throw newViolation(
+                    RaftProperty.COUNTED_IN_OWN_TERM,
                     "S%d leads term %d and commits %d:%d",
                     nodeId,
                     status.currentTerm(),
@@ -368,27 +369,27 @@ final class InvariantChecker {
         }
     }
 
-    private void goesByItsLog(int nodeId, Members inForce) {
-        Members named = disks.get(nodeId).current(groupId).latestMembers();
+    private void checkMembershipMatchesLog(int nodeId, Members activeMembers) {
+        Members logMembers = disks.get(nodeId).currentState(groupId).latestMembers();
         require(
-                named == null || named.equals(inForce),
-                Property.MEMBERS_OF_LOG,
+                logMembers == null || logMembers.equals(activeMembers),
+                RaftProperty.MEMBERS_OF_LOG,
                 "S%d leads with members %s, but its log names %s",
                 nodeId,
-                inForce,
-                named);
+                activeMembers,
+                logMembers);
     }
 
     /**
      * Checks that a leader received votes from a quorum. This is checked when the leader first commits an entry; a
      * leader that cannot commit is caught by other checks.
      */
-    private void electedByQuorum(int nodeId, long term, Members voters) {
-        if (!committedIn.containsKey(term)) {
-            long given = votes.getOrDefault(vote(nodeId, term), 0L) | bit(nodeId);
+    private void checkElectedByQuorum(int nodeId, long term, Members voters) {
+        if (!commitIndexByTerm.containsKey(term)) {
+            long voteMask = votes.getOrDefault(voteKey(nodeId, term), 0L) | replicaBit(nodeId);
             require(
-                    MemberChecks.isQuorum(voters, given),
-                    Property.ELECTED_BY_QUORUM,
+                    MembershipChecker.isQuorum(voters, voteMask),
+                    RaftProperty.ELECTED_BY_QUORUM,
                     "S%d leads term %d without a majority of the votes of %s",
                     nodeId,
                     term,
@@ -396,15 +397,15 @@ final class InvariantChecker {
         }
     }
 
-    private void commitsSeen(int nodeId, Seen before, RaftStatus status) {
+    private void checkNewCommits(int nodeId, ObservedReplica before, RaftStatus status) {
         long from = before.commitIndex;
-        DiskImage.Group log = disks.get(nodeId).current(groupId);
+        DiskImage.GroupState log = disks.get(nodeId).currentState(groupId);
         for (long index = Math.max(from, log.start.index()) + 1; index <= status.commitIndex(); index++) {
             long term = log.term(index);
-            if (index <= committed) {
+            if (index <= highestCommitted) {
                 require(
                         committedTerms[(int) index] == term,
-                        Property.STATE_MACHINE_SAFETY,
+                        RaftProperty.STATE_MACHINE_SAFETY,
                         "S%d takes %d:%d for committed, which is %d:%d",
                         nodeId,
                         index,
@@ -412,63 +413,71 @@ final class InvariantChecker {
                         index,
                         committedTerms[(int) index]);
             } else {
-                committedFirst(nodeId, index, term, List.of(before.members, status.members()));
-                members.committed(committedEntry(index), status, from, committedTerms[(int) from]);
-                committedIn.merge(status.currentTerm(), index, Math::max);
+                recordFirstCommit(nodeId, index, term, List.of(before.members, status.members()));
+                members.onFirstCommit(committedEntry(index), status, from, committedTerms[(int) from]);
+                commitIndexByTerm.merge(status.currentTerm(), index, Math::max);
             }
         }
     }
 
-    private void committedFirst(int nodeId, long index, long term, List<Members> inForce) {
+    private void recordFirstCommit(int nodeId, long index, long term, List<Members> activeMembers) {
         require(
-                index == committed + 1,
-                Property.COMMITTED_IS_DURABLE,
+                index == highestCommitted + 1,
+                RaftProperty.COMMITTED_IS_DURABLE,
                 "S%d commits %d after %d",
                 nodeId,
                 index,
-                committed);
-        Known entry = known.get(key(index, term));
+                highestCommitted);
+        EntryRecord entry = knownEntries.get(packKey(index, term));
         require(
-                entry != null && inForce.stream().anyMatch(each -> MemberChecks.isQuorum(each, entry.disks)),
-                Property.COMMITTED_IS_DURABLE,
+                entry != null
+                        && activeMembers.stream()
+                                .anyMatch(each -> MembershipChecker.isQuorum(each, entry.storedOnMask)),
+                RaftProperty.COMMITTED_IS_DURABLE,
                 "S%d commits %d:%d with members %s, which is on the disks of %s",
                 nodeId,
                 index,
                 term,
-                inForce,
-                entry == null ? "nobody" : Long.toBinaryString(entry.disks));
-        committedTerms = grown(committedTerms, index);
+                activeMembers,
+                entry == null ? "nobody" : Long.toBinaryString(entry.storedOnMask));
+        committedTerms = ensureCapacity(committedTerms, index);
         committedTerms[(int) index] = term;
-        committed = index;
+        highestCommitted = index;
     }
 
-    private static long[] grown(long[] array, long index) {
+    private static long[] ensureCapacity(long[] array, long index) {
         return index < array.length ? array : Arrays.copyOf(array, array.length * 2);
     }
 
     // --- state machines ---
 
-    void applied(int nodeId, Entry entry, SimMachine.State after) {
+    void onEntryApplied(int nodeId, Entry entry, SimStateMachine.State after) {
         long index = entry.index();
-        if (index <= applied) {
-            stateIs(nodeId, after);
+        if (index <= highestApplied) {
+            checkStateMatches(nodeId, after);
             return;
         }
-        require(index == applied + 1, Property.STATE_MACHINE_SAFETY, "S%d applies %d after %d", nodeId, index, applied);
-        applied = index;
-        stateHashes = grown(stateHashes, index);
+        require(
+                index == highestApplied + 1,
+                RaftProperty.STATE_MACHINE_SAFETY,
+                "S%d applies %d after %d",
+                nodeId,
+                index,
+                highestApplied);
+        highestApplied = index;
+        stateHashes = ensureCapacity(stateHashes, index);
         stateHashes[(int) index] = after.hash();
-        answers.applied(entry);
+        clientResults.onFirstApply(entry);
     }
 
     /**
      * Checks that a replica's state, after applying an entry or installing a snapshot, equals that of the other
      * replicas at the same index.
      */
-    void stateIs(int nodeId, SimMachine.State state) {
+    void checkStateMatches(int nodeId, SimStateMachine.State state) {
         require(
-                state.index() <= applied && stateHashes[(int) state.index()] == state.hash(),
-                Property.STATE_MACHINE_SAFETY,
+                state.index() <= highestApplied && stateHashes[(int) state.index()] == state.hash(),
+                RaftProperty.STATE_MACHINE_SAFETY,
                 "S%d has another state than others after entry %d:%d",
                 nodeId,
                 state.index(),
@@ -480,13 +489,13 @@ final class InvariantChecker {
      * every committed entry that was ever on its disk, because it may have been part of the quorum that committed the
      * entry.
      */
-    void recovered(int nodeId) {
-        DiskImage.Group log = disks.get(nodeId).current(groupId);
-        for (long index = log.start.index() + 1; index <= committed; index++) {
-            Known entry = known.get(key(index, committedTerms[(int) index]));
+    void onReplicaRecovered(int nodeId) {
+        DiskImage.GroupState log = disks.get(nodeId).currentState(groupId);
+        for (long index = log.start.index() + 1; index <= highestCommitted; index++) {
+            EntryRecord entry = knownEntries.get(packKey(index, committedTerms[(int) index]));
             require(
-                    (entry.disks & bit(nodeId)) == 0 || log.term(index) == committedTerms[(int) index],
-                    Property.FORGETFUL_ABSTAINS,
+                    (entry.storedOnMask & replicaBit(nodeId)) == 0 || log.term(index) == committedTerms[(int) index],
+                    RaftProperty.FORGETFUL_ABSTAINS,
                     "S%d counts again and lacks %d:%d, which it had acknowledged",
                     nodeId,
                     index,

@@ -34,15 +34,15 @@ public record LinkFaults(
     public static final LinkFaults UNRELIABLE = new LinkFaults(100, 9_000, 0.1, 0, 1, 0, 0);
 
     /** Generates random link faults for a seed. */
-    public static LinkFaults draw(SwarmRandom dice) {
+    public static LinkFaults generate(SwarmRandom random) {
         return new LinkFaults(
-                dice.oneOf(dice.times(50, 200, 2_000)),
-                dice.oneOf(dice.times(100, 1_000, 10_000, 40_000)),
-                dice.maybe(0.3),
-                dice.maybe(0.5),
-                dice.maybe(1.0),
-                dice.maybe(0.1),
-                dice.maybe(0.3));
+                random.oneOf(random.scaleToElectionTimeout(50, 200, 2_000)),
+                random.oneOf(random.scaleToElectionTimeout(100, 1_000, 10_000, 40_000)),
+                random.zeroOrUpTo(0.3),
+                random.zeroOrUpTo(0.5),
+                random.zeroOrUpTo(1.0),
+                random.zeroOrUpTo(0.1),
+                random.zeroOrUpTo(0.3));
     }
 
     public LinkFaults withLongReorder(double probability) {
@@ -50,7 +50,7 @@ public record LinkFaults(
     }
 
     /** The fault types that apply to individual messages, and that {@link #isEnabled} supports. */
-    static final List<Fault.Kind> KINDS = List.of(
+    static final List<Fault.Kind> MESSAGE_FAULT_KINDS = List.of(
             Fault.Kind.DELAY,
             Fault.Kind.DROP,
             Fault.Kind.DUPLICATE,
@@ -62,11 +62,11 @@ public record LinkFaults(
      * Returns true if the link has the given fault. Delay counts as a fault if its mean is more than ten times that of
      * a healthy network.
      */
-    boolean has(Fault.Kind kind) {
-        return kind == Fault.Kind.DELAY ? delayMeanUs > 10 * NONE.delayMeanUs : chance(kind) > 0;
+    boolean isEnabled(Fault.Kind kind) {
+        return kind == Fault.Kind.DELAY ? delayMeanUs > 10 * NONE.delayMeanUs : probabilityOf(kind) > 0;
     }
 
-    private double chance(Fault.Kind kind) {
+    private double probabilityOf(Fault.Kind kind) {
         return switch (kind) {
             case DROP -> loss;
             case DUPLICATE -> duplicate;
@@ -78,16 +78,16 @@ public record LinkFaults(
     }
 
     /** Returns a human-readable description of the given link fault. */
-    String text(Fault.Kind kind) {
-        String share = Chaos.percent(chance(kind)) + " of all messages ";
+    String describe(Fault.Kind kind) {
+        String prefix = ChaosInjector.formatPercent(probabilityOf(kind)) + " of all messages ";
         return switch (kind) {
             case DELAY -> "messages are some " + delayMeanUs / 1000 + " ms on their way";
-            case DROP -> share + "are lost";
-            case DUPLICATE -> share + "arrive twice";
-            case REORDER -> share + "may overtake others";
-            case LATE -> share + "are late by 0.2 to 2.2 s";
-            case REPLAY -> "behind " + share + "an old one arrives again";
-            default -> kind.word();
+            case DROP -> prefix + "are lost";
+            case DUPLICATE -> prefix + "arrive twice";
+            case REORDER -> prefix + "may overtake others";
+            case LATE -> prefix + "are late by 0.2 to 2.2 s";
+            case REPLAY -> "behind " + prefix + "an old one arrives again";
+            default -> kind.cliName();
         };
     }
 

@@ -20,50 +20,51 @@ import kvctl.raft.RaftStatus;
  */
 final class MembershipFuzzer {
     private static final int GROUP = SimCluster.GROUP;
-    private static final int CHANGE_MS = 150;
-    private static final int LOSS_MS = 700;
-    private static final int CUT_MS = 1_500;
-    private static final int HALF_US = 10_000;
-    private static final int DOWN_US = 200_000;
-    private static final int WIPE_MS = 1_500;
-    private static final int LOOK_MS = 20;
+    private static final int CHANGE_INTERVAL_MS = 150;
+    private static final int LEADER_LOSS_INTERVAL_MS = 700;
+    private static final int MEAN_ISOLATION_MS = 1_500;
+    private static final int MAX_KILL_DELAY_US = 10_000;
+    private static final int DOWNTIME_US = 200_000;
+    private static final int WIPE_INTERVAL_MS = 1_500;
+    private static final int REPAIR_INTERVAL_MS = 20;
 
     private final SimCluster cluster;
     private final RandomGenerator random;
 
     MembershipFuzzer(SimCluster cluster) {
         this.cluster = cluster;
-        this.random = cluster.simulation().random("members");
+        this.random = cluster.simulation().newRandom("members");
     }
 
-    void begin(Chaos chaos) {
-        chaos.every(random, CHANGE_MS, this::change);
-        chaos.every(random, LOSS_MS, this::changeWithoutLeader);
-        chaos.every(random, WIPE_MS, this::wipe);
+    void start(ChaosInjector injector) {
+        injector.injectPeriodically(random, CHANGE_INTERVAL_MS, this::createMembershipChange);
+        injector.injectPeriodically(random, LEADER_LOSS_INTERVAL_MS, this::createInterruptedChange);
+        injector.injectPeriodically(random, WIPE_INTERVAL_MS, this::createWipeFault);
     }
 
     // --- disk wipes ---
 
-    private Fault wipe() {
-        int nodeId = someNode();
+    private Fault createWipeFault() {
+        int nodeId = randomNodeId();
         String text = "disk of S" + nodeId + " is wiped";
-        return new Fault(Fault.Kind.ROLLBACK, text, List.of(Chaos.down(nodeId, on -> wipe(nodeId))));
+        return new Fault(
+                Fault.Kind.ROLLBACK, text, List.of(ChaosInjector.downtimeStep(nodeId, on -> tryWipeDisk(nodeId))));
     }
 
-    private boolean wipe(int nodeId) {
+    private boolean tryWipeDisk(int nodeId) {
         SimDisk disk = cluster.node(nodeId).disk();
-        if (!cluster.node(nodeId).up()
-                || disk.replica() + 1 == MemberChecks.REPLICAS
-                || !cluster.survivesWithout(nodeId)) {
+        if (!cluster.node(nodeId).isUp()
+                || disk.replicaId() + 1 == MembershipChecker.MAX_REPLICAS_PER_NODE
+                || !cluster.canSurviveDataLossOn(nodeId)) {
             return false;
         }
-        cluster.crash(nodeId, SimDisk.Comeback.WIPED);
+        cluster.crash(nodeId, SimDisk.CrashOutcome.WIPED);
         return true;
     }
 
     // --- membership changes ---
 
-    private int someNode() {
+    private int randomNodeId() {
         return 1 + random.nextInt(cluster.nodeIds().size());
     }
 
@@ -71,21 +72,22 @@ final class MembershipFuzzer {
      * Creates an action that asks every leader to change the membership of one or two random nodes. Sometimes the
      * request is sent twice in a row.
      */
-    private Fault change() {
-        int first = someNode();
-        int second = random.nextBoolean() ? someNode() : first;
+    private Fault createMembershipChange() {
+        int first = randomNodeId();
+        int second = random.nextBoolean() ? randomNodeId() : first;
         int times = 1 + random.nextInt(2);
         String text = "members: " + (first == second ? "S" + first : "S" + first + ", S" + second) + " in or out";
-        return Fault.endless(Fault.Kind.ASKED, text, on -> {
+        return Fault.withoutRepair(Fault.Kind.ASKED, text, on -> {
             for (SimNode node : cluster.nodes()) {
-                for (int i = 0; i < times && node.up(); i++) {
-                    ask(
+                for (int i = 0; i < times && node.isUp(); i++) {
+                    requestChangeIfLeader(
                             node,
-                            members ->
-                                    first == second ? turned(members, first) : turned(turned(members, first), second));
+                            members -> first == second
+                                    ? cycleMembership(members, first)
+                                    : cycleMembership(cycleMembership(members, first), second));
                 }
             }
-            return Fault.NO_END;
+            return Fault.NO_REPAIR;
         });
     }
 
@@ -93,33 +95,33 @@ final class MembershipFuzzer {
      * Creates a fault that interrupts a membership change. The leader is either isolated right after it starts the
      * change, or killed at about the time the joint configuration commits.
      */
-    private Fault changeWithoutLeader() {
+    private Fault createInterruptedChange() {
         int leader = cluster.leader();
         if (leader == 0) {
             return null;
         }
-        Fault.Part change = change().parts().get(0);
+        Fault.Step change = createMembershipChange().steps().get(0);
         if (random.nextBoolean()) {
-            Fault.Deed cut = on -> {
+            Fault.Action cut = on -> {
                 cluster.isolate(leader);
                 return () -> on.network().healAll();
             };
-            Fault.Part cutOff = new Fault.Part(cut, Fault.about(CUT_MS));
-            return new Fault(Fault.Kind.ISOLATE, "isolate S" + leader + " in a change", List.of(change, cutOff));
+            Fault.Step isolateStep = new Fault.Step(cut, Fault.randomDuration(MEAN_ISOLATION_MS));
+            return new Fault(Fault.Kind.ISOLATE, "isolate S" + leader + " in a change", List.of(change, isolateStep));
         }
-        Fault.Deed kill = on -> {
-            cluster.simulation().after(random.nextInt(HALF_US), () -> restart(leader));
-            return Fault.NO_END;
+        Fault.Action kill = on -> {
+            cluster.simulation().schedule(random.nextInt(MAX_KILL_DELAY_US), () -> crashAndRestart(leader));
+            return Fault.NO_REPAIR;
         };
-        Fault.Part killed = new Fault.Part(kill, dice -> 0);
-        return new Fault(Fault.Kind.KILL, "kill S" + leader + " in a change", List.of(change, killed));
+        Fault.Step killStep = new Fault.Step(kill, rng -> 0);
+        return new Fault(Fault.Kind.KILL, "kill S" + leader + " in a change", List.of(change, killStep));
     }
 
-    private void restart(int nodeId) {
-        if (cluster.node(nodeId).up()) {
+    private void crashAndRestart(int nodeId) {
+        if (cluster.node(nodeId).isUp()) {
             cluster.crash(nodeId);
-            cluster.simulation().after(DOWN_US, () -> {
-                if (!cluster.node(nodeId).up()) {
+            cluster.simulation().schedule(DOWNTIME_US, () -> {
+                if (!cluster.node(nodeId).isUp()) {
                     cluster.start(nodeId);
                 }
             });
@@ -130,90 +132,90 @@ final class MembershipFuzzer {
      * Advances a node to its next membership state: a non-member becomes a learner, a learner becomes a voter, and a
      * voter is removed.
      */
-    private Members turned(Members members, int nodeId) {
+    private Members cycleMembership(Members members, int nodeId) {
         if (!members.nodeIds().contains(nodeId)) {
-            return members.adding(nodeId, cluster.node(nodeId).disk().replica());
+            return members.withLearner(nodeId, cluster.node(nodeId).disk().replicaId());
         }
-        boolean learns = members.learners().stream().anyMatch(member -> member.nodeId() == nodeId);
-        return learns ? members.promoting(nodeId) : members.removing(nodeId);
+        boolean isLearner = members.learners().stream().anyMatch(member -> member.nodeId() == nodeId);
+        return isLearner ? members.withPromoted(nodeId) : members.withoutMember(nodeId);
     }
 
-    private void ask(SimNode node, UnaryOperator<Members> change) {
-        node.execute(turn -> {
+    private void requestChangeIfLeader(SimNode node, UnaryOperator<Members> change) {
+        node.execute(multiRaft -> {
             if (node.status(GROUP).role() == RaftStatus.Role.LEADER) {
-                change(turn, change, node);
+                proposeChange(multiRaft, change, node);
             }
         });
     }
 
-    private void change(MultiRaft turn, UnaryOperator<Members> change, SimNode node) {
+    private void proposeChange(MultiRaft multiRaft, UnaryOperator<Members> change, SimNode node) {
         try {
-            turn.change(
+            multiRaft.changeMembers(
                     GROUP,
                     members -> {
                         Members next = change.apply(members);
                         if (2
                                         * next.voters().stream()
-                                                .filter(cluster::remembers)
+                                                .filter(cluster::isReplicaIntact)
                                                 .count()
                                 <= next.voters().size()) {
                             throw new IllegalArgumentException("too few of " + next + " remember anything");
                         }
                         return next;
                     },
-                    new Decided(node),
+                    new MembershipChangeCallback(node),
                     node.nowMs());
         } catch (IllegalArgumentException e) {
-            cluster.simulation().trace().comment(cluster.simulation().nowUs(), () -> "no change: " + e.getMessage());
+            cluster.simulation().trace().addComment(cluster.simulation().nowUs(), () -> "no change: " + e.getMessage());
         }
     }
 
     /** Checks that the index reported for a completed membership change holds a membership entry. */
-    private record Decided(SimNode node) implements CompletionCallback {
+    private record MembershipChangeCallback(SimNode node) implements CompletionCallback {
         @Override
-        public void done(long index, Object reply) {
+        public void onSuccess(long index, Object reply) {
             InvariantChecker.require(
-                    node.disk().current(GROUP).entry(index).kind() == Entry.Kind.MEMBERS,
-                    Property.ANSWER_IS_TRUE,
+                    node.disk().currentState(GROUP).entry(index).kind() == Entry.Kind.MEMBERS,
+                    RaftProperty.ANSWER_IS_TRUE,
                     "a change of members is said to be decided at %d",
                     index);
         }
 
         @Override
-        public void failed(Failure why) {}
+        public void onFailure(Failure reason) {}
     }
 
     // --- final repair ---
 
     /** Makes every node a voter with its current replica id, and fails if that takes longer than {@code limitMs}. */
-    void repair(long limitMs) {
-        cluster.simulation().repeat(random, LOOK_MS, this::isWhole, () -> {
+    void restoreAllVoters(long limitMs) {
+        cluster.simulation().scheduleRepeating(random, REPAIR_INTERVAL_MS, this::areAllNodesVoters, () -> {
             for (SimNode node : cluster.nodes()) {
-                ask(node, members -> repaired(members, node));
+                requestChangeIfLeader(node, members -> nextRepairStep(members, node));
             }
         });
         InvariantChecker.require(
-                cluster.until(this::isWhole, limitMs),
-                Property.CONVERGENCE,
+                cluster.runUntil(this::areAllNodesVoters, limitMs),
+                RaftProperty.CONVERGENCE,
                 "not all nodes are members within %d ms: %s",
                 limitMs,
                 cluster);
     }
 
-    private boolean isWhole() {
+    private boolean areAllNodesVoters() {
         int leader = cluster.leader();
         if (leader == 0) {
             return false;
         }
         RaftStatus status = cluster.node(leader).status(GROUP);
-        return status.membersIndex() <= status.commitIndex() && status.members().equals(all());
+        return status.membersIndex() <= status.commitIndex() && status.members().equals(allNodesAsVoters());
     }
 
-    private Members all() {
+    private Members allNodesAsVoters() {
         List<Member> voters = new ArrayList<>();
         cluster.nodes()
                 .forEach(
-                        node -> voters.add(new Member(node.nodeId(), node.disk().replica())));
+                        node -> voters.add(new Member(node.nodeId(), node.disk().replicaId())));
         return new Members(voters, List.of(), List.of());
     }
 
@@ -221,10 +223,12 @@ final class MembershipFuzzer {
      * Returns the next membership on the way to making all nodes voters. Throws {@link IllegalArgumentException} unless
      * the new voters have caught up and a majority of them is responsive.
      */
-    private Members repaired(Members members, SimNode leader) {
-        Members next = members.stepTowards(all().voters());
-        Set<MembershipRisk> risks = leader.risks(GROUP, next);
-        if (next.equals(members) || risks.contains(MembershipRisk.BEHIND) || risks.contains(MembershipRisk.SILENT)) {
+    private Members nextRepairStep(Members members, SimNode leader) {
+        Members next = members.nextStepToward(allNodesAsVoters().voters());
+        Set<MembershipRisk> risks = leader.membershipRisks(GROUP, next);
+        if (next.equals(members)
+                || risks.contains(MembershipRisk.NEW_VOTER_LAGGING)
+                || risks.contains(MembershipRisk.QUORUM_UNRESPONSIVE)) {
             throw new IllegalArgumentException("nobody has caught up yet");
         }
         return next;

@@ -41,14 +41,14 @@ final class MessageInfo {
         }
         if (message instanceof Message.AppendEntriesReply m) {
             long digest = mix(2, m.term(), m.success() ? 1 : 0, m.matchIndex(), m.conflictTerm(), m.conflictIndex());
-            return mix(digest, m.round(), m.counts() ? 1 : 0, m.refusesVotesMs());
+            return mix(digest, m.round(), m.countsInQuorum() ? 1 : 0, m.voteRefusalMs());
         }
         if (message instanceof Message.InstallSnapshot m) {
             long digest = mix(3, m.term(), m.lastIncludedIndex(), m.lastIncludedTerm(), m.transferId(), m.offset());
             return Trace.mix(mix(digest, m.done() ? 1 : 0, m.digest(), m.round()), m.data());
         }
         if (message instanceof Message.InstallSnapshotReply m) {
-            return mix(4, m.term(), m.transferId(), m.nextOffset(), m.round(), m.counts() ? 1 : 0);
+            return mix(4, m.term(), m.transferId(), m.nextOffset(), m.round(), m.countsInQuorum() ? 1 : 0);
         }
         if (message instanceof Message.PreVote m) {
             return mix(5, m.term(), m.candidateId(), m.lastLogIndex(), m.lastLogTerm());
@@ -81,10 +81,10 @@ final class MessageInfo {
     }
 
     /** Formats a message in the notation of the Raft paper, with log positions written as {@code index:term}. */
-    static String text(Message message) {
+    static String format(Message message) {
         if (message instanceof Message.AppendEntries m) {
             return "AppendEntries t" + m.term() + " prev " + m.prevLogIndex() + ":" + m.prevLogTerm()
-                    + (m.entries().isEmpty() ? " heartbeat" : " + " + text(m.entries())) + " commit "
+                    + (m.entries().isEmpty() ? " heartbeat" : " + " + format(m.entries())) + " commit "
                     + m.leaderCommit();
         }
         if (message instanceof Message.AppendEntriesReply m) {
@@ -93,7 +93,7 @@ final class MessageInfo {
                             ? " match " + m.matchIndex()
                             : " refused, ends at " + m.matchIndex() + ", conflict " + m.conflictIndex() + ":"
                                     + m.conflictTerm())
-                    + (m.counts() ? "" : ", does not count");
+                    + (m.countsInQuorum() ? "" : ", does not count");
         }
         if (message instanceof Message.InstallSnapshot m) {
             return "InstallSnapshot t" + m.term() + " of " + m.lastIncludedIndex() + ":" + m.lastIncludedTerm()
@@ -126,7 +126,7 @@ final class MessageInfo {
     }
 
     /** Formats a list of entries as the {@code index:term} of the first and, if there are several, the last one. */
-    static String text(List<Entry> entries) {
+    static String format(List<Entry> entries) {
         Entry first = entries.get(0);
         Entry last = entries.get(entries.size() - 1);
         return first.index() + ":" + first.term()

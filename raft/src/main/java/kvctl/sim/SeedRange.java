@@ -14,14 +14,14 @@ public record SeedRange(long first, long count) {
      * Reads the seeds that a test should run from the given properties. {@code kvctl.seed} selects a single seed.
      * Otherwise {@code kvctl.seeds} sets the number of seeds and {@code kvctl.firstSeed} the first one.
      */
-    public static SeedRange asked(Properties properties, long usualCount) {
-        String alone = properties.getProperty("kvctl.seed");
-        if (alone != null) {
-            return new SeedRange(Long.parseLong(alone), 1);
+    public static SeedRange fromProperties(Properties properties, long defaultCount) {
+        String singleSeed = properties.getProperty("kvctl.seed");
+        if (singleSeed != null) {
+            return new SeedRange(Long.parseLong(singleSeed), 1);
         }
         return new SeedRange(
                 Long.parseLong(properties.getProperty("kvctl.firstSeed", "1")),
-                Long.parseLong(properties.getProperty("kvctl.seeds", Long.toString(usualCount))));
+                Long.parseLong(properties.getProperty("kvctl.seeds", Long.toString(defaultCount))));
     }
 
     public LongStream seeds() {

@@ -58,7 +58,7 @@ public final class SimCluster {
         }
     }
 
-    private record Packet(int groupId, Message message) implements SimNetwork.Packet {
+    private record RaftPacket(int groupId, Message message) implements SimNetwork.Packet {
         @Override
         public long sizeBytes() {
             return MessageInfo.sizeBytes(message);
@@ -70,39 +70,41 @@ public final class SimCluster {
         }
 
         @Override
-        public String text() {
-            return MessageInfo.text(message);
+        public String describe() {
+            return MessageInfo.format(message);
         }
     }
 
     private final Simulation simulation;
     private final Options options;
-    private final SimNetwork<Packet> network;
+    private final SimNetwork<RaftPacket> network;
     private final TreeMap<Integer, SimDisk> disks = new TreeMap<>();
     private final TreeMap<Integer, SimNode> nodes = new TreeMap<>();
-    private final TreeMap<Integer, InvariantChecker> checks = new TreeMap<>();
-    private final TreeMap<Integer, Integer> waiting = new TreeMap<>();
-    private Members first;
-    private Consumer<? super SimNode> onDiskFailure = node -> {};
-    private Function<SimNode, RandomGenerator> timeouts = this::drawnTimeouts;
+    private final TreeMap<Integer, InvariantChecker> checkers = new TreeMap<>();
+    private final TreeMap<Integer, Integer> pendingRequests = new TreeMap<>();
+    private Members initialMembers;
+    private Consumer<? super SimNode> diskFailureHandler = node -> {};
+    private Function<SimNode, RandomGenerator> timeoutSource = this::newTimeoutRandom;
 
     public SimCluster(Simulation simulation, Options options) {
         this.simulation = simulation;
         this.options = options;
-        this.network = new SimNetwork<>(simulation, options.nodes(), this::sent, this::receive);
+        this.network = new SimNetwork<>(simulation, options.nodes(), this::onPacketSent, this::receive);
         for (int nodeId = 1; nodeId <= options.nodes(); nodeId++) {
-            SimDisk disk = new SimDisk(nodeId, simulation.random("disk " + nodeId), new DiskWatch());
+            SimDisk disk = new SimDisk(nodeId, simulation.newRandom("disk " + nodeId), new DiskListener());
             disks.put(nodeId, disk);
-            nodes.put(nodeId, new SimNode(nodeId, simulation, disk, outboxOf(nodeId), this::program, new NodeWatch()));
+            nodes.put(
+                    nodeId,
+                    new SimNode(nodeId, simulation, disk, createOutbox(nodeId), this::addReplicas, new NodeListener()));
         }
         for (int groupId = 1; groupId <= options.groups(); groupId++) {
-            checks.put(groupId, new InvariantChecker(groupId, disks, logBytesMax(options.limits())));
+            checkers.put(groupId, new InvariantChecker(groupId, disks, maxLogBytes(options.limits())));
         }
-        begunBy(options.nodes());
+        withInitialMembers(options.nodes());
     }
 
     /** Creates and starts a cluster of {@code nodeCount} nodes with one group and a healthy network. */
-    public static SimCluster started(long seed, int nodeCount) {
+    public static SimCluster createAndStart(long seed, int nodeCount) {
         return new SimCluster(new Simulation(seed), Options.of(nodeCount)).startAll();
     }
 
@@ -111,29 +113,34 @@ public final class SimCluster {
      * postpones compaction until its log is four times the usual limit (HAZARDS S6). There is no bound if an event-loop
      * iteration applies fewer bytes than the leader accepts, because applying can then fall behind indefinitely.
      */
-    private static long logBytesMax(RaftConfig.Limits limits) {
-        return limits.applyBytes() < limits.uncommittedBytes()
+    private static long maxLogBytes(RaftConfig.Limits limits) {
+        return limits.maxApplyBytes() < limits.maxUncommittedBytes()
                 ? Long.MAX_VALUE
-                : 5 * limits.snapshotBytes() + 2 * limits.uncommittedBytes() + limits.messageBytes();
+                : 5 * limits.snapshotBytes() + 2 * limits.maxUncommittedBytes() + limits.maxMessageBytes();
     }
 
     // --- wiring ---
 
-    private void program(SimNode node, MultiRaft turn, long nowMs) {
-        waiting.put(node.nodeId(), 0);
-        for (int groupId : checks.keySet()) {
+    private void addReplicas(SimNode node, MultiRaft multiRaft, long nowMs) {
+        pendingRequests.put(node.nodeId(), 0);
+        for (int groupId : checkers.keySet()) {
             RaftConfig config = new RaftConfig(
                     node.nodeId(),
-                    nodeIds().subList(0, first.voters().size()),
+                    nodeIds().subList(0, initialMembers.voters().size()),
                     options.heartbeatMs(),
                     options.electionTimeoutMinMs(),
                     options.electionTimeoutMaxMs(),
                     options.limits());
-            SimMachine machine = new SimMachine(
-                    groupId, node.nodeId(), node.disk(), options.snapshotBytes(), first, new MachineWatch());
-            node.machines().put(groupId, machine);
-            checks.get(groupId).started(node.nodeId());
-            turn.add(groupId, config, machine, timeouts.apply(node), nowMs);
+            SimStateMachine machine = new SimStateMachine(
+                    groupId,
+                    node.nodeId(),
+                    node.disk(),
+                    options.snapshotBytes(),
+                    initialMembers,
+                    new StateMachineListener());
+            node.stateMachines().put(groupId, machine);
+            checkers.get(groupId).onNodeStarted(node.nodeId());
+            multiRaft.addGroup(groupId, config, machine, timeoutSource.apply(node), nowMs);
         }
     }
 
@@ -141,10 +148,10 @@ public final class SimCluster {
      * Makes only the first {@code count} nodes initial members of the groups. The replicas on the other nodes wait to
      * be added. Must be called before the nodes are started.
      */
-    SimCluster begunBy(int count) {
-        first = Members.of(nodeIds().subList(0, count));
-        checks.values().forEach(each -> each.members().begins(first));
-        disks.tailMap(count, false).values().forEach(SimDisk::joins);
+    SimCluster withInitialMembers(int count) {
+        initialMembers = Members.of(nodeIds().subList(0, count));
+        checkers.values().forEach(each -> each.membershipChecker().setInitialMembers(initialMembers));
+        disks.tailMap(count, false).values().forEach(SimDisk::assignNewReplicaId);
         return this;
     }
 
@@ -152,93 +159,93 @@ public final class SimCluster {
      * Creates a separate election timeout generator for each group on a node. This models nodes on separate machines
      * and spreads the leaders across the nodes (HAZARDS A7).
      */
-    private RandomGenerator drawnTimeouts(SimNode node) {
-        int group = node.machines().size();
+    private RandomGenerator newTimeoutRandom(SimNode node) {
+        int group = node.stateMachines().size();
         String name = "timeouts " + node.nodeId() + " " + node.incarnation();
-        return simulation.random(group == GROUP ? name : name + " " + group);
+        return simulation.newRandom(group == GROUP ? name : name + " " + group);
     }
 
     /** Replaces the source of election timeouts, so that a scripted test can choose which node times out first. */
-    void timeouts(Function<SimNode, RandomGenerator> chosen) {
-        timeouts = chosen;
+    void setTimeoutSource(Function<SimNode, RandomGenerator> source) {
+        timeoutSource = source;
     }
 
-    private Outbox outboxOf(int from) {
-        return (groupId, to, message) -> network.send(from, to, new Packet(groupId, message));
+    private Outbox createOutbox(int from) {
+        return (groupId, to, message) -> network.send(from, to, new RaftPacket(groupId, message));
     }
 
-    private void sent(int from, int to, Packet packet) {
+    private void onPacketSent(int from, int to, RaftPacket packet) {
         int groupId = packet.groupId();
         Message message = packet.message();
-        checks.get(groupId).sent(from, message);
+        checkers.get(groupId).onMessageSent(from, message);
         if (message instanceof Message.RequestVoteReply reply) {
-            checks.get(groupId).voteSent(from, to, reply);
+            checkers.get(groupId).onVoteReplySent(from, to, reply);
         }
     }
 
-    private void receive(int from, int to, Packet packet) {
+    private void receive(int from, int to, RaftPacket packet) {
         nodes.get(to).receive(packet.groupId(), from, packet.message());
     }
 
-    private final class DiskWatch implements SimDisk.Watcher {
+    private final class DiskListener implements SimDisk.Listener {
         @Override
-        public void saving(int groupId, int nodeId, DiskImage.Change change) {
-            checks.get(groupId).saving(nodeId, change);
+        public void beforeSave(int groupId, int nodeId, DiskImage.Change change) {
+            checkers.get(groupId).beforeSave(nodeId, change);
             simulation
                     .trace()
-                    .note(simulation.nowUs(), nodeId, change.digest(), () -> "S" + nodeId + " saves " + change);
+                    .addEvent(simulation.nowUs(), nodeId, change.digest(), () -> "S" + nodeId + " saves " + change);
         }
 
         @Override
-        public void durable(int groupId, int nodeId, List<Entry> entries) {
-            checks.get(groupId).durable(nodeId, entries);
+        public void onEntriesDurable(int groupId, int nodeId, List<Entry> entries) {
+            checkers.get(groupId).onEntriesDurable(nodeId, entries);
         }
 
         @Override
-        public void recovered(int groupId, int nodeId) {
-            checks.get(groupId).recovered(nodeId);
+        public void onReplicaRecovered(int groupId, int nodeId) {
+            checkers.get(groupId).onReplicaRecovered(nodeId);
         }
     }
 
-    private final class NodeWatch implements SimNode.Watcher {
+    private final class NodeListener implements SimNode.Listener {
         @Override
-        public void stepped(SimNode node) {
-            for (Map.Entry<Integer, InvariantChecker> group : checks.entrySet()) {
+        public void afterStep(SimNode node) {
+            for (Map.Entry<Integer, InvariantChecker> group : checkers.entrySet()) {
                 RaftStatus status = node.status(group.getKey());
-                group.getValue().stepped(node.nodeId(), node.incarnation(), status);
+                group.getValue().afterStep(node.nodeId(), node.incarnation(), status);
             }
         }
 
         @Override
-        public void diskFailed(SimNode node) {
-            onDiskFailure.accept(node);
+        public void onDiskFailed(SimNode node) {
+            diskFailureHandler.accept(node);
         }
     }
 
-    private final class MachineWatch implements SimMachine.Watcher {
+    private final class StateMachineListener implements SimStateMachine.Listener {
         @Override
-        public void applied(int groupId, int nodeId, Entry entry, SimMachine.State after) {
-            checks.get(groupId).applied(nodeId, entry, after);
+        public void onEntryApplied(int groupId, int nodeId, Entry entry, SimStateMachine.State after) {
+            checkers.get(groupId).onEntryApplied(nodeId, entry, after);
         }
 
         @Override
-        public void applied(int groupId, int nodeId, List<Entry> entries) {
+        public void onBatchApplied(int groupId, int nodeId, List<Entry> entries) {
             long digest = entries.get(entries.size() - 1).index();
             simulation
                     .trace()
-                    .note(
+                    .addEvent(
                             simulation.nowUs(),
                             nodeId,
                             digest,
-                            () -> "S" + nodeId + " applies " + MessageInfo.text(entries));
+                            () -> "S" + nodeId + " applies " + MessageInfo.format(entries));
         }
 
         @Override
-        public void installed(int groupId, int nodeId, SimMachine.State state) {
-            checks.get(groupId).stateIs(nodeId, state);
+        public void onSnapshotInstalled(int groupId, int nodeId, SimStateMachine.State state) {
+            checkers.get(groupId).checkStateMatches(nodeId, state);
             simulation
                     .trace()
-                    .note(simulation.nowUs(), nodeId, state.hash(), () -> "S" + nodeId + " installs " + state);
+                    .addEvent(simulation.nowUs(), nodeId, state.hash(), () -> "S" + nodeId + " installs " + state);
         }
     }
 
@@ -268,70 +275,72 @@ public final class SimCluster {
         return IntStream.rangeClosed(1, options.nodes()).boxed().toList();
     }
 
-    InvariantChecker checks() {
-        return checks.get(GROUP);
+    InvariantChecker checker() {
+        return checkers.get(GROUP);
     }
 
-    InvariantChecker checks(int groupId) {
-        return checks.get(groupId);
+    InvariantChecker checker(int groupId) {
+        return checkers.get(groupId);
     }
 
     /** Returns the number of proposals and reads on running nodes that have not completed yet. */
-    public int waiting() {
-        return waiting.values().stream().mapToInt(Integer::intValue).sum();
+    public int pendingRequests() {
+        return pendingRequests.values().stream().mapToInt(Integer::intValue).sum();
     }
 
     /** Sets the handler that is called after a failed disk write has crashed a node. */
-    public void onDiskFailure(Consumer<? super SimNode> reaction) {
-        onDiskFailure = reaction;
+    public void onDiskFailure(Consumer<? super SimNode> handler) {
+        diskFailureHandler = handler;
     }
 
     /** Enables recording of the trace as text, with one column per node that shows its replica of the first group. */
     public SimCluster recordTrace() {
-        simulation.trace().record(options.nodes(), this::stateOf);
+        simulation.trace().startRecording(options.nodes(), this::formatNodeState);
         return this;
     }
 
     /** Formats a node's role, term, commit index and last log index for its column in the trace. */
-    public String stateOf(int nodeId) {
+    public String formatNodeState(int nodeId) {
         SimNode node = nodes.get(nodeId);
-        if (!node.up()) {
+        if (!node.isUp()) {
             return "down";
         }
         RaftStatus status = node.status(GROUP);
         char role = "FPCL".charAt(status.role().ordinal());
         return "" + role + status.currentTerm() + " " + status.commitIndex() + "/" + status.lastLogIndex()
-                + (status.forgetful() ? "?" : "") + (node.paused() ? " zzz" : "");
+                + (status.recovering() ? "?" : "") + (node.isPaused() ? " zzz" : "");
     }
 
     /** Returns true if the replica is still on its node's disk and that disk is not missing any durable writes. */
-    boolean remembers(Members.Member member) {
+    boolean isReplicaIntact(Members.Member member) {
         SimDisk disk = disks.get(member.nodeId());
-        return disk.replica() == member.replica() && !disk.everForgetful(GROUP);
+        return disk.replicaId() == member.replicaId() && !disk.isRecoveringOnDisk(GROUP);
     }
 
     /**
      * Returns true if a majority of intact replicas would remain, in every membership that could take effect, if the
      * given node lost its data.
      */
-    boolean survivesWithout(int nodeId) {
-        return checks().members().survives(member -> member.nodeId() != nodeId && remembers(member));
+    boolean canSurviveDataLossOn(int nodeId) {
+        return checker()
+                .membershipChecker()
+                .hasIntactQuorum(member -> member.nodeId() != nodeId && isReplicaIntact(member));
     }
 
     // --- process operations ---
 
     public SimCluster startAll() {
-        nodes.values().stream().filter(node -> !node.up()).forEach(SimNode::start);
+        nodes.values().stream().filter(node -> !node.isUp()).forEach(SimNode::start);
         return this;
     }
 
     public void crash(int nodeId) {
-        crash(nodeId, SimDisk.Comeback.WHOLE);
+        crash(nodeId, SimDisk.CrashOutcome.INTACT);
     }
 
-    public void crash(int nodeId, SimDisk.Comeback comeback) {
-        waiting.put(nodeId, 0);
-        nodes.get(nodeId).crash(comeback);
+    public void crash(int nodeId, SimDisk.CrashOutcome diskOutcome) {
+        pendingRequests.put(nodeId, 0);
+        nodes.get(nodeId).crash(diskOutcome);
     }
 
     public void start(int nodeId) {
@@ -370,7 +379,7 @@ public final class SimCluster {
         private final int incarnation;
         private Failure failure;
         private long index;
-        private int answersSeen;
+        private int completions;
 
         private Proposal(byte[] command, int nodeId) {
             this.command = command;
@@ -379,12 +388,12 @@ public final class SimCluster {
         }
 
         /** Returns true if the proposal was committed and applied. */
-        public boolean done() {
+        public boolean isApplied() {
             return index > 0;
         }
 
-        public boolean answered() {
-            return answersSeen > 0;
+        public boolean isCompleted() {
+            return completions > 0;
         }
 
         /** Returns the log index of the proposal, or 0 unless it {@linkplain #isApplied was applied}. */
@@ -398,107 +407,115 @@ public final class SimCluster {
         }
 
         @Override
-        public void done(long atIndex, Object reply) {
+        public void onSuccess(long atIndex, Object reply) {
             index = atIndex;
-            answeredNow();
-            checks().answers().done(command, atIndex, reply, simulation.nowUs());
+            recordCompletion();
+            checker().clientResults().onProposalSucceeded(command, atIndex, reply, simulation.nowUs());
         }
 
         @Override
-        public void failed(Failure why) {
-            failure = why;
-            answeredNow();
-            checks().answers().failed(command, why);
+        public void onFailure(Failure reason) {
+            failure = reason;
+            recordCompletion();
+            checker().clientResults().onProposalFailed(command, reason);
         }
 
-        private void answeredNow() {
+        private void recordCompletion() {
             InvariantChecker.require(
-                    ++answersSeen == 1, Property.ANSWERED_ONCE, "a proposal at S%d has two answers", nodeId);
-            answeredOnce(nodeId, incarnation);
+                    ++completions == 1, RaftProperty.ANSWERED_ONCE, "a proposal at S%d has two answers", nodeId);
+            decrementPendingRequests(nodeId, incarnation);
         }
     }
 
-    private void answeredOnce(int nodeId, int incarnation) {
+    private void decrementPendingRequests(int nodeId, int incarnation) {
         if (nodes.get(nodeId).incarnation() == incarnation) {
-            waiting.merge(nodeId, -1, Integer::sum);
+            pendingRequests.merge(nodeId, -1, Integer::sum);
         }
     }
 
     /** Proposes a new command of {@code size} bytes on the given node, whether or not that node is the leader. */
     public Proposal propose(int nodeId, int size) {
-        Proposal proposal = new Proposal(checks().answers().command(size), nodeId);
-        if (nodes.get(nodeId).up()) {
-            waiting.merge(nodeId, 1, Integer::sum);
-            nodes.get(nodeId).execute(turn -> turn.propose(GROUP, proposal.command, proposal));
+        Proposal proposal = new Proposal(checker().clientResults().newCommand(size), nodeId);
+        if (nodes.get(nodeId).isUp()) {
+            pendingRequests.merge(nodeId, 1, Integer::sum);
+            nodes.get(nodeId).execute(multiRaft -> multiRaft.propose(GROUP, proposal.command, proposal));
         }
         return proposal;
     }
 
     /** The protocol used to serve a linearizable read. */
-    public enum Way {
+    public enum ReadMode {
         /** The leader confirms its leadership with a majority (ReadIndex). */
-        ROUND,
+        READ_INDEX,
         /** The leader serves the read without contacting other nodes while its lease is valid. */
         LEASE,
         /** A follower obtains a read index from the leader and serves the read itself. */
-        HERE
+        FOLLOWER
     }
 
     /** Requests a linearizable read on a node, and runs {@code onGranted} if the read may be served. */
-    public void read(int nodeId, Runnable granted) {
-        read(nodeId, Way.ROUND, granted);
+    public void read(int nodeId, Runnable onGranted) {
+        read(nodeId, ReadMode.READ_INDEX, onGranted);
     }
 
     /**
      * Requests a linearizable read using the given mode, and also checks the freshness that the replica reports for its
      * state.
      */
-    void read(int nodeId, Way way, Runnable granted) {
+    void read(int nodeId, ReadMode mode, Runnable onGranted) {
         SimNode node = nodes.get(nodeId);
-        if (!node.up()) {
+        if (!node.isUp()) {
             return;
         }
-        long before = checks().answers().acknowledged();
+        long acknowledgedAtStart = checker().clientResults().acknowledgedIndex();
         int incarnation = node.incarnation();
-        waiting.merge(nodeId, 1, Integer::sum);
-        CompletionCallback waiter = new CompletionCallback() {
-            private int answersSeen;
+        pendingRequests.merge(nodeId, 1, Integer::sum);
+        CompletionCallback callback = new CompletionCallback() {
+            private int completions;
 
             @Override
-            public void done(long index, Object reply) {
-                once();
-                checks().answers().read(before, index, node.machine(GROUP).lastApplied());
-                granted.run();
+            public void onSuccess(long index, Object reply) {
+                recordCompletion();
+                checker()
+                        .clientResults()
+                        .onReadGranted(
+                                acknowledgedAtStart,
+                                index,
+                                node.stateMachine(GROUP).lastApplied());
+                onGranted.run();
             }
 
             @Override
-            public void failed(Failure why) {
-                once();
+            public void onFailure(Failure reason) {
+                recordCompletion();
             }
 
-            private void once() {
+            private void recordCompletion() {
                 InvariantChecker.require(
-                        ++answersSeen == 1, Property.ANSWERED_ONCE, "a read at S%d has two answers", nodeId);
-                answeredOnce(nodeId, incarnation);
+                        ++completions == 1, RaftProperty.ANSWERED_ONCE, "a read at S%d has two answers", nodeId);
+                decrementPendingRequests(nodeId, incarnation);
             }
         };
-        node.execute(turn -> {
-            if (!node.clockStoodStill()) {
-                long applied = node.machine(GROUP).lastApplied();
-                checks().answers().looked(nodeId, turn.recency(GROUP, node.nowMs()), applied, simulation.nowUs());
+        node.execute(multiRaft -> {
+            if (!node.clockWasSetBack()) {
+                long applied = node.stateMachine(GROUP).lastApplied();
+                checker()
+                        .clientResults()
+                        .checkFreshness(
+                                nodeId, multiRaft.readFreshness(GROUP, node.nowMs()), applied, simulation.nowUs());
             }
-            if (way == Way.HERE) {
-                turn.readHere(GROUP, waiter);
-            } else if (way == Way.ROUND || !turn.readUnderLease(GROUP, waiter, node.nowMs())) {
-                turn.read(GROUP, waiter);
+            if (mode == ReadMode.FOLLOWER) {
+                multiRaft.readOnAnyReplica(GROUP, callback);
+            } else if (mode == ReadMode.READ_INDEX || !multiRaft.readUnderLease(GROUP, callback, node.nowMs())) {
+                multiRaft.read(GROUP, callback);
             }
         });
     }
 
     /** Asks a node to transfer its leadership to node {@code to}. */
-    public void transfer(int nodeId, int to) {
+    public void transferLeadership(int nodeId, int to) {
         SimNode node = nodes.get(nodeId);
-        node.execute(turn -> turn.transferLeadership(GROUP, to, node.nowMs()));
+        node.execute(multiRaft -> multiRaft.transferLeadership(GROUP, to, node.nowMs()));
     }
 
     // --- advancing time ---
@@ -511,8 +528,8 @@ public final class SimCluster {
      * Advances virtual time until {@code condition} is true, for at most {@code limitMs}. Returns whether the condition
      * became true.
      */
-    public boolean until(BooleanSupplier goal, long limitMs) {
-        return simulation.runUntil(goal, limitMs * 1000);
+    public boolean runUntil(BooleanSupplier condition, long limitMs) {
+        return simulation.runUntil(condition, limitMs * 1000);
     }
 
     /** Returns the id of the leader with the highest term among the running nodes, or 0 if there is none. */
@@ -520,7 +537,7 @@ public final class SimCluster {
         int leader = 0;
         long term = -1;
         for (SimNode node : nodes.values()) {
-            if (node.up() && !node.paused()) {
+            if (node.isUp() && !node.isPaused()) {
                 RaftStatus status = node.status(GROUP);
                 if (status.role() == RaftStatus.Role.LEADER && status.currentTerm() > term) {
                     leader = node.nodeId();
@@ -533,28 +550,32 @@ public final class SimCluster {
 
     /** Advances virtual time until a majority follows the same leader, and returns the id of that leader. */
     public int awaitLeader(long limitMs) {
-        InvariantChecker.require(until(this::led, limitMs), Property.CONVERGENCE, "no leader within %d ms", limitMs);
+        InvariantChecker.require(
+                runUntil(this::hasMajorityLeader, limitMs),
+                RaftProperty.CONVERGENCE,
+                "no leader within %d ms",
+                limitMs);
         return leader();
     }
 
-    private boolean led() {
+    private boolean hasMajorityLeader() {
         int leader = leader();
         if (leader == 0) {
             return false;
         }
-        RaftStatus led = nodes.get(leader).status(GROUP);
-        return MemberChecks.isMajority(led.members().voters(), member -> {
+        RaftStatus leaderStatus = nodes.get(leader).status(GROUP);
+        return MembershipChecker.isMajority(leaderStatus.members().voters(), member -> {
             SimNode node = nodes.get(member.nodeId());
-            RaftStatus status = node.runs() ? node.status(GROUP) : null;
-            return status != null && status.currentTerm() == led.currentTerm() && status.leaderId() == leader;
+            RaftStatus status = node.isRunning() ? node.status(GROUP) : null;
+            return status != null && status.currentTerm() == leaderStatus.currentTerm() && status.leaderId() == leader;
         });
     }
 
     /** Returns the number of nodes, running or not, whose state machine has applied the entry at {@code index}. */
-    public int appliedBy(long index) {
+    public int countNodesThatApplied(long index) {
         int count = 0;
         for (SimDisk disk : disks.values()) {
-            count += disk.state(GROUP).index() >= index ? 1 : 0;
+            count += disk.appliedState(GROUP).index() >= index ? 1 : 0;
         }
         return count;
     }
@@ -564,18 +585,18 @@ public final class SimCluster {
      * returns its log index. A failed attempt is retried with a new command, like the {@code one} function of the MIT
      * 6.5840 tests.
      */
-    public long agree(int size, int expected, long limitMs) {
-        return agree(this::leader, size, expected, limitMs);
+    public long commitCommand(int size, int expected, long limitMs) {
+        return commitCommand(this::leader, size, expected, limitMs);
     }
 
     /**
      * Commits a command and waits until {@code expected} nodes have applied it, using {@code leaderFinder} to choose
      * the node for each attempt.
      */
-    long agree(IntSupplier leads, int size, int expected, long limitMs) {
+    long commitCommand(IntSupplier leaderFinder, int size, int expected, long limitMs) {
         long endUs = simulation.nowUs() + limitMs * 1000;
         while (simulation.nowUs() < endUs) {
-            int leader = leads.getAsInt();
+            int leader = leaderFinder.getAsInt();
             if (leader == 0) {
                 runFor(20);
                 continue;
@@ -583,49 +604,55 @@ public final class SimCluster {
             Proposal proposal = propose(leader, size);
             long limitUs = Math.min(2_000_000, endUs - simulation.nowUs());
             simulation.runUntil(
-                    () -> proposal.failure() != null || proposal.done() && appliedBy(proposal.index()) >= expected,
+                    () -> proposal.failure() != null
+                            || proposal.isApplied() && countNodesThatApplied(proposal.index()) >= expected,
                     limitUs);
-            if (proposal.done() && appliedBy(proposal.index()) >= expected) {
+            if (proposal.isApplied() && countNodesThatApplied(proposal.index()) >= expected) {
                 return proposal.index();
             }
         }
-        throw new Violation(
-                Property.CONVERGENCE, "no agreement of " + expected + " nodes within " + limitMs + " ms: " + this);
+        throw new PropertyViolationException(
+                RaftProperty.CONVERGENCE, "no agreement of " + expected + " nodes within " + limitMs + " ms: " + this);
     }
 
     /**
      * Advances virtual time until all nodes have identical logs and states, no request is pending, and no replica is
      * recovering.
      */
-    public void awaitEqual(long limitMs) {
+    public void awaitConvergence(long limitMs) {
         InvariantChecker.require(
-                until(this::equal, limitMs), Property.CONVERGENCE, "not equal within %d ms: %s", limitMs, this);
+                runUntil(this::hasConverged, limitMs),
+                RaftProperty.CONVERGENCE,
+                "not equal within %d ms: %s",
+                limitMs,
+                this);
     }
 
-    private boolean equal() {
-        SimDisk first = disks.get(1);
+    private boolean hasConverged() {
+        SimDisk firstDisk = disks.get(1);
         for (SimNode node : nodes.values()) {
-            if (!node.up() || node.status(GROUP).forgetful()) {
+            if (!node.isUp() || node.status(GROUP).recovering()) {
                 return false;
             }
-            DiskImage.Group group = node.disk().current(GROUP);
-            if (!group.state.equals(first.state(GROUP))
-                    || group.lastIndex() != first.current(GROUP).lastIndex()
-                    || group.lastTerm() != first.current(GROUP).lastTerm()
+            DiskImage.GroupState group = node.disk().currentState(GROUP);
+            if (!group.state.equals(firstDisk.appliedState(GROUP))
+                    || group.lastIndex() != firstDisk.currentState(GROUP).lastIndex()
+                    || group.lastTerm() != firstDisk.currentState(GROUP).lastTerm()
                     || group.state.index() != group.lastIndex()) {
                 return false;
             }
         }
-        return waiting() == 0;
+        return pendingRequests() == 0;
     }
 
     @Override
     public String toString() {
         StringBuilder text = new StringBuilder("at " + simulation.nowUs() / 1000 + " ms");
         for (int nodeId : nodeIds()) {
-            text.append(", S").append(nodeId).append(' ').append(stateOf(nodeId));
-            text.append(" applied ").append(disks.get(nodeId).state(GROUP).index());
+            text.append(", S").append(nodeId).append(' ').append(formatNodeState(nodeId));
+            text.append(" applied ")
+                    .append(disks.get(nodeId).appliedState(GROUP).index());
         }
-        return text.append(", waiting ").append(waiting()).toString();
+        return text.append(", waiting ").append(pendingRequests()).toString();
     }
 }

@@ -13,7 +13,7 @@ import java.util.random.RandomGenerator;
  */
 public final class SimNetwork<P extends SimNetwork.Packet> {
     /** The number of recent messages that each link retains for replay faults. */
-    private static final int REMEMBERED = 16;
+    private static final int REPLAY_BUFFER_SIZE = 16;
 
     /** A message that the simulated network can carry, measure and trace. */
     public interface Packet {
@@ -23,18 +23,18 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
         long digest();
 
         /** Returns a human-readable description of the packet for the trace. */
-        String text();
+        String describe();
 
         /**
          * Simulates a bit flip in the packet's frame during transit, and throws if the receiver would not detect it
          * (HAZARDS A6).
          */
-        default void flipped(RandomGenerator dice) {}
+        default void checkBitFlipIsDetected(RandomGenerator rng) {}
     }
 
     /** Observes every sent packet before any fault is applied. It may throw an exception to stop the run. */
-    public interface Watcher<P> {
-        void sent(int from, int to, P packet);
+    public interface SendListener<P> {
+        void onPacketSent(int from, int to, P packet);
     }
 
     /** Receives the packets that the network delivers. */
@@ -43,31 +43,31 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
     }
 
     private static final class Link<P> {
-        final ArrayDeque<P> remembered = new ArrayDeque<>();
+        final ArrayDeque<P> recentPackets = new ArrayDeque<>();
         LinkFaults faults = LinkFaults.NONE;
         boolean cut;
-        int losing;
+        int pendingDrops;
         long lastArrivalUs;
         /** The number of times the connection has been closed. Messages in flight when it closes are dropped. */
-        int closed;
+        int connectionEpoch;
     }
 
     private final Simulation simulation;
     private final RandomGenerator random;
     private final Receiver<P> receiver;
-    private final Watcher<P> watcher;
+    private final SendListener<P> listener;
     private final int nodes;
     private final List<List<Link<P>>> links = new ArrayList<>();
-    private long messages;
-    private long bytes;
-    private double flipShare;
-    private long flips;
+    private long sentMessages;
+    private long sentBytes;
+    private double bitFlipRate;
+    private long bitFlipCount;
 
-    public SimNetwork(Simulation simulation, int nodes, Watcher<P> watcher, Receiver<P> receiver) {
+    public SimNetwork(Simulation simulation, int nodes, SendListener<P> listener, Receiver<P> receiver) {
         this.simulation = simulation;
-        this.random = simulation.random("network");
+        this.random = simulation.newRandom("network");
         this.nodes = nodes;
-        this.watcher = watcher;
+        this.listener = listener;
         this.receiver = receiver;
         for (int from = 1; from <= nodes; from++) {
             List<Link<P>> row = new ArrayList<>();
@@ -86,16 +86,16 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
      * Returns the number of messages sent so far, including dropped ones but excluding duplicates created by the
      * network.
      */
-    public long messages() {
-        return messages;
+    public long sentMessages() {
+        return sentMessages;
     }
 
     /** Returns the total size of the messages sent so far, including dropped ones. */
-    public long bytes() {
-        return bytes;
+    public long sentBytes() {
+        return sentBytes;
     }
 
-    public void faults(LinkFaults faults) {
+    public void setFaults(LinkFaults faults) {
         for (int from = 1; from <= nodes; from++) {
             for (int to = 1; to <= nodes; to++) {
                 link(from, to).faults = faults;
@@ -103,18 +103,18 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
         }
     }
 
-    public void faults(int from, int to, LinkFaults faults) {
+    public void setFaults(int from, int to, LinkFaults faults) {
         link(from, to).faults = faults;
     }
 
     /** Sets the fraction of messages that arrive with a flipped bit. Each corrupt message closes its connection. */
-    public void flip(double share) {
-        flipShare = share;
+    public void setBitFlipRate(double rate) {
+        bitFlipRate = rate;
     }
 
     /** Returns the number of messages that have arrived with a flipped bit. */
-    public long flips() {
-        return flips;
+    public long bitFlipCount() {
+        return bitFlipCount;
     }
 
     /** Cuts the link from one node to another, leaving the opposite direction unchanged. */
@@ -127,8 +127,8 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
     }
 
     /** Drops the next message sent on the given link. */
-    public void loseNext(int from, int to) {
-        link(from, to).losing++;
+    public void dropNextMessage(int from, int to) {
+        link(from, to).pendingDrops++;
     }
 
     public boolean isCut(int from, int to) {
@@ -147,15 +147,15 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
      * Partitions the network so that nodes can reach only nodes in the same set. A node in two sets acts as a bridge,
      * and a node in no set is isolated.
      */
-    public void partition(List<List<Integer>> parts) {
+    public void partition(List<List<Integer>> sets) {
         for (int from = 1; from <= nodes; from++) {
             for (int to = 1; to <= nodes; to++) {
                 link(from, to).cut = true;
             }
         }
-        for (List<Integer> part : parts) {
-            for (int from : part) {
-                for (int to : part) {
+        for (List<Integer> set : sets) {
+            for (int from : set) {
+                for (int to : set) {
                     link(from, to).cut = false;
                 }
             }
@@ -182,74 +182,79 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
 
     /** Sends a packet, subject to the delay and faults configured for the link. */
     public void send(int from, int to, P packet) {
-        messages++;
-        bytes += packet.sizeBytes();
-        watcher.sent(from, to, packet);
+        sentMessages++;
+        sentBytes += packet.sizeBytes();
+        listener.onPacketSent(from, to, packet);
         Link<P> link = link(from, to);
         LinkFaults faults = link.faults;
-        boolean lost = link.cut || link.losing > 0 || hit(faults.loss());
-        link.losing -= link.losing > 0 ? 1 : 0;
+        boolean lost = link.cut || link.pendingDrops > 0 || occursWithProbability(faults.loss());
+        link.pendingDrops -= link.pendingDrops > 0 ? 1 : 0;
         if (lost) {
             simulation
                     .trace()
-                    .note(
+                    .addEvent(
                             simulation.nowUs(),
                             from,
                             packet.digest(),
-                            () -> "S" + from + " > S" + to + " lost: " + packet.text());
+                            () -> "S" + from + " > S" + to + " lost: " + packet.describe());
             return;
         }
         simulation
                 .trace()
-                .note(simulation.nowUs(), from, packet.digest(), () -> "S" + from + " > S" + to + " " + packet.text());
-        schedule(from, to, packet);
-        if (hit(faults.duplicate())) {
-            schedule(from, to, packet);
+                .addEvent(
+                        simulation.nowUs(),
+                        from,
+                        packet.digest(),
+                        () -> "S" + from + " > S" + to + " " + packet.describe());
+        scheduleDelivery(from, to, packet);
+        if (occursWithProbability(faults.duplicate())) {
+            scheduleDelivery(from, to, packet);
         }
         if (faults.replay() > 0) {
-            replay(from, to, packet);
+            maybeReplayOldPacket(from, to, packet);
         }
     }
 
-    private void replay(int from, int to, P packet) {
+    private void maybeReplayOldPacket(int from, int to, P packet) {
         Link<P> link = link(from, to);
-        link.remembered.add(packet);
-        if (link.remembered.size() > REMEMBERED) {
-            link.remembered.remove();
+        link.recentPackets.add(packet);
+        if (link.recentPackets.size() > REPLAY_BUFFER_SIZE) {
+            link.recentPackets.remove();
         }
-        if (hit(link.faults.replay())) {
-            schedule(from, to, new ArrayList<>(link.remembered).get(random.nextInt(link.remembered.size())));
+        if (occursWithProbability(link.faults.replay())) {
+            scheduleDelivery(
+                    from, to, new ArrayList<>(link.recentPackets).get(random.nextInt(link.recentPackets.size())));
         }
     }
 
-    private boolean hit(double probability) {
+    private boolean occursWithProbability(double probability) {
         return probability > 0 && random.nextDouble() < probability;
     }
 
-    private void schedule(int from, int to, P packet) {
+    private void scheduleDelivery(int from, int to, P packet) {
         Link<P> link = link(from, to);
         LinkFaults faults = link.faults;
-        long delayUs = faults.delayMinUs() + Simulation.exponential(random, faults.delayMeanUs());
-        if (hit(faults.longReorder())) {
+        long delayUs = faults.delayMinUs() + Simulation.sampleExponential(random, faults.delayMeanUs());
+        if (occursWithProbability(faults.longReorder())) {
             delayUs += 200_000 + random.nextLong(1 + random.nextLong(2_000_000));
-        } else if (!hit(faults.reorder())) {
+        } else if (!occursWithProbability(faults.reorder())) {
             long arrivalUs = Math.max(simulation.nowUs() + delayUs, link.lastArrivalUs);
             link.lastArrivalUs = arrivalUs;
             delayUs = arrivalUs - simulation.nowUs();
         }
-        int connection = link.closed;
-        simulation.after(delayUs, () -> arrive(from, to, packet, connection));
+        int epoch = link.connectionEpoch;
+        simulation.schedule(delayUs, () -> deliver(from, to, packet, epoch));
     }
 
-    private void arrive(int from, int to, P packet, int connection) {
+    private void deliver(int from, int to, P packet, int epoch) {
         Link<P> link = link(from, to);
-        if (link.cut || link.closed != connection) {
+        if (link.cut || link.connectionEpoch != epoch) {
             return;
         }
-        if (hit(flipShare)) {
-            flips++;
-            packet.flipped(random);
-            link.closed++;
+        if (occursWithProbability(bitFlipRate)) {
+            bitFlipCount++;
+            packet.checkBitFlipIsDetected(random);
+            link.connectionEpoch++;
         } else {
             receiver.receive(from, to, packet);
         }

@@ -14,31 +14,37 @@ import kvctl.raft.RaftStatus;
 /** A simulated node that runs the production {@link MultiRaft} event loop over a simulated network and disk. */
 public final class SimNode extends SimProcess {
     /** Creates the replicas of a node each time its process starts. */
-    interface Program {
-        void start(SimNode node, MultiRaft turn, long nowMs);
+    interface Initializer {
+        void initialize(SimNode node, MultiRaft multiRaft, long nowMs);
     }
 
     /** Receives a callback after each step of a node's event loop, and when a disk error crashes the node. */
-    interface Watcher {
-        void stepped(SimNode node);
+    interface Listener {
+        void afterStep(SimNode node);
 
-        void diskFailed(SimNode node);
+        void onDiskFailed(SimNode node);
     }
 
     private final SimDisk disk;
     private final Outbox outbox;
-    private final Program program;
-    private final Watcher watcher;
-    private final TreeMap<Integer, SimMachine> machines = new TreeMap<>();
-    private MultiRaft turn;
-    private Outbox witness = (groupId, to, message) -> {};
+    private final Initializer initializer;
+    private final Listener listener;
+    private final TreeMap<Integer, SimStateMachine> stateMachines = new TreeMap<>();
+    private MultiRaft multiRaft;
+    private Outbox messageObserver = (groupId, to, message) -> {};
 
-    SimNode(int nodeId, Simulation simulation, SimDisk disk, Outbox outbox, Program program, Watcher watcher) {
+    SimNode(
+            int nodeId,
+            Simulation simulation,
+            SimDisk disk,
+            Outbox outbox,
+            Initializer initializer,
+            Listener listener) {
         super(simulation, nodeId, "S" + nodeId);
         this.disk = disk;
         this.outbox = outbox;
-        this.program = program;
-        this.watcher = watcher;
+        this.initializer = initializer;
+        this.listener = listener;
     }
 
     public SimDisk disk() {
@@ -47,102 +53,102 @@ public final class SimNode extends SimProcess {
 
     /** Returns the status of this node's replica of a group. The node must be up. */
     public RaftStatus status(int groupId) {
-        return turn.status(groupId);
+        return multiRaft.status(groupId);
     }
 
     /** Returns this node's replicas, for inspection only. The node must be up. */
     public MultiRaft replicas() {
-        return turn;
+        return multiRaft;
     }
 
     /** Sets an observer that sees every outgoing message before it is passed to the network. */
-    public void show(Outbox newWitness) {
-        witness = newWitness;
+    public void setMessageObserver(Outbox observer) {
+        messageObserver = observer;
     }
 
-    /** Returns the risks of changing a group's membership to {@code next}; see {@link MultiRaft#risks}. */
-    Set<MembershipRisk> risks(int groupId, Members next) {
-        return turn.risks(groupId, members -> next, nowMs());
+    /** Returns the risks of changing a group's membership to {@code next}; see {@link MultiRaft#assessRisks}. */
+    Set<MembershipRisk> membershipRisks(int groupId, Members next) {
+        return multiRaft.assessRisks(groupId, members -> next, nowMs());
     }
 
     /** Returns the state machine that was created for a group when the node last started. */
-    public SimMachine machine(int groupId) {
-        return machines.get(groupId);
+    public SimStateMachine stateMachine(int groupId) {
+        return stateMachines.get(groupId);
     }
 
-    Map<Integer, SimMachine> machines() {
-        return machines;
+    Map<Integer, SimStateMachine> stateMachines() {
+        return stateMachines;
     }
 
     @Override
     public void start() {
-        begin();
-        machines.clear();
-        turn = new MultiRaft(nodeId(), disk, (groupId, to, message) -> {
-            witness.send(groupId, to, message);
+        beginStartup();
+        stateMachines.clear();
+        multiRaft = new MultiRaft(nodeId(), disk, (groupId, to, message) -> {
+            messageObserver.send(groupId, to, message);
             outbox.send(groupId, to, message);
         });
-        program.start(this, turn, nowMs());
-        begun();
+        initializer.initialize(this, multiRaft, nowMs());
+        finishStartup();
     }
 
     /** Kills the process and leaves the disk in the state specified by {@code diskOutcome}. */
-    void crash(SimDisk.Comeback comeback) {
-        turn = null;
-        end("crash; " + disk.crash(comeback));
+    void crash(SimDisk.CrashOutcome diskOutcome) {
+        multiRaft = null;
+        terminate("crash; " + disk.crash(diskOutcome));
     }
 
     /** Stops the process gracefully: pending requests are completed and no write is torn. */
     void stop() {
-        turn.stop();
-        crash(SimDisk.Comeback.WHOLE);
+        multiRaft.stop();
+        crash(SimDisk.CrashOutcome.INTACT);
     }
 
     void receive(int groupId, int from, Message message) {
-        if (!isFull()) {
-            input(nowMs -> turn.receive(groupId, from, message, nowMs));
+        if (!isInboxFull()) {
+            enqueueInput(nowMs -> multiRaft.receive(groupId, from, message, nowMs));
         }
     }
 
     /** Runs a client request in the next event-loop iteration. The request is dropped if the process is down. */
     public void execute(Consumer<MultiRaft> request) {
-        input(nowMs -> request.accept(turn));
+        enqueueInput(nowMs -> request.accept(multiRaft));
     }
 
     @Override
-    protected void turn() {
+    protected void runIteration() {
         try {
-            takeInputs(nowMs());
-            turn.prepare(nowMs());
-            turn.save();
-        } catch (SimDisk.Failure failure) {
-            diskFailed();
+            processInputs(nowMs());
+            multiRaft.prepare(nowMs());
+            multiRaft.save();
+        } catch (SimDisk.WriteFailedException failure) {
+            handleDiskFailure();
             return;
         }
-        if (!disk.saving()) {
-            finish();
+        if (!disk.isSaveInFlight()) {
+            finishIteration();
             return;
         }
-        watcher.stepped(this);
-        await(disk.latencyUs(), disk::completed, this::finish);
+        listener.afterStep(this);
+        awaitDisk(disk.nextLatencyUs(), disk::completeSave, this::finishIteration);
     }
 
-    private void finish() {
-        turnEnds();
+    private void finishIteration() {
+        markIdle();
         try {
-            turn.finish(nowMs());
-        } catch (SimDisk.Failure failure) {
-            diskFailed();
+            multiRaft.finish(nowMs());
+        } catch (SimDisk.WriteFailedException failure) {
+            handleDiskFailure();
             return;
         }
-        watcher.stepped(this);
-        sleepUntil(turn.nextDeadlineMs());
+        listener.afterStep(this);
+        sleepUntil(multiRaft.nextDeadlineMs());
     }
 
-    private void diskFailed() {
+    private void handleDiskFailure() {
         // Entries committed and applied in this iteration may have reached the disk, so the checker must see them.
-        watcher.stepped(this);
-        crash(SimDisk.Comeback.WHOLE);
-        watcher.diskFailed(this);
+        listener.afterStep(this);
+        crash(SimDisk.CrashOutcome.INTACT);
+        listener.onDiskFailed(this);
     }
 }

@@ -10,11 +10,11 @@ import java.util.function.LongConsumer;
  */
 public abstract class SimProcess {
     /** The maximum number of inputs handled in one iteration before timers are checked (HAZARDS C9). */
-    private static final int INBOX_BATCH = 256;
+    private static final int MAX_INPUTS_PER_ITERATION = 256;
     /** The capacity of the inbox. Further messages are dropped, as they would be by a full socket buffer. */
-    private static final int INBOX_MAX = 4_096;
+    private static final int MAX_INBOX_SIZE = 4_096;
 
-    private static final long TURN_US = 20;
+    private static final long ITERATION_DELAY_US = 20;
 
     private enum Phase {
         /** The process is not running. */
@@ -22,7 +22,7 @@ public abstract class SimProcess {
         /** The event loop is waiting for input or for its next deadline. */
         IDLE,
         /** The event loop is in the middle of an iteration, waiting for the disk. */
-        IN_TURN
+        AWAITING_DISK
     }
 
     private final Simulation simulation;
@@ -31,18 +31,18 @@ public abstract class SimProcess {
     private final ArrayDeque<LongConsumer> inbox = new ArrayDeque<>();
 
     /** Background tasks that became due while the process was paused. */
-    private final ArrayDeque<Runnable> overdue = new ArrayDeque<>();
+    private final ArrayDeque<Runnable> deferredTasks = new ArrayDeque<>();
 
     private Phase phase = Phase.DOWN;
     private boolean paused;
     /** The rest of an iteration whose disk write completed while the process was paused; null if there is none. */
-    private Runnable due;
+    private Runnable deferredContinuation;
 
     private int incarnation;
     /** The virtual time of the next iteration. Wake-ups that were scheduled for a later time are ignored. */
     private long wakeAtUs = Long.MAX_VALUE;
 
-    private boolean clockStoodStill;
+    private boolean clockWasSetBack;
     private double clockRate = 1;
     private long clockOffsetMs;
 
@@ -67,7 +67,7 @@ public abstract class SimProcess {
      * Runs one event-loop iteration. Implementations call {@link #processInputs}, then {@link #awaitDisk} any number of
      * times, then {@link #markIdle} and {@link #sleepUntil}.
      */
-    protected abstract void turn();
+    protected abstract void runIteration();
 
     public final int nodeId() {
         return nodeId;
@@ -78,17 +78,17 @@ public abstract class SimProcess {
         return name;
     }
 
-    public final boolean up() {
+    public final boolean isUp() {
         return phase != Phase.DOWN;
     }
 
-    public final boolean paused() {
+    public final boolean isPaused() {
         return paused;
     }
 
     /** Returns true if the process is up and not paused. */
-    public final boolean runs() {
-        return up() && !paused;
+    public final boolean isRunning() {
+        return isUp() && !paused;
     }
 
     /** Returns the number of times the process has been started. */
@@ -102,95 +102,95 @@ public abstract class SimProcess {
      * Makes the process's clock run {@code rate} times as fast as virtual time, with the given offset. The clock
      * changes immediately, but a wake-up that is already scheduled is not moved.
      */
-    public final void clock(double rate, long offsetMs) {
+    public final void setClock(double rate, long offsetMs) {
         long beforeMs = nowMs();
         clockRate = rate;
         clockOffsetMs = offsetMs;
-        clockStoodStill |= nowMs() < beforeMs;
+        clockWasSetBack |= nowMs() < beforeMs;
     }
 
     /** Moves the process's clock forward and wakes the event loop, so that expired timers fire. */
-    public final void jump(long ms) {
+    public final void advanceClock(long ms) {
         clockOffsetMs += ms;
-        wake();
+        scheduleWakeUp();
     }
 
     /**
      * Returns true if the clock was ever set back, which simulates time passing while the clock is stopped. The data
      * ages that the process reports cannot be checked after that (HAZARDS C7).
      */
-    final boolean clockStoodStill() {
-        return clockStoodStill;
+    final boolean clockWasSetBack() {
+        return clockWasSetBack;
     }
 
     public final long nowMs() {
         return clockOffsetMs + (long) (simulation.nowUs() * clockRate / 1000);
     }
 
-    private long simulatedUs(long ms) {
+    private long toVirtualTimeUs(long ms) {
         return (long) StrictMath.ceil((ms - clockOffsetMs) * 1000 / clockRate);
     }
 
     // --- lifecycle ---
 
-    protected final void begin() {
+    protected final void beginStartup() {
         phase = Phase.IDLE;
         paused = false;
         incarnation++;
     }
 
     /** Completes the startup of the process and schedules its first event-loop iteration. */
-    protected final void begun() {
-        note("start", 1);
-        wake();
+    protected final void finishStartup() {
+        traceEvent("start", 1);
+        scheduleWakeUp();
     }
 
     /** Terminates the process and discards its queued work. Only its disk survives. */
-    protected final void end(String what) {
+    protected final void terminate(String description) {
         phase = Phase.DOWN;
         paused = false;
-        due = null;
+        deferredContinuation = null;
         inbox.clear();
-        overdue.clear();
+        deferredTasks.clear();
         wakeAtUs = Long.MAX_VALUE;
-        note(what, 2);
+        traceEvent(description, 2);
     }
 
     /** Pauses the process. Incoming messages are queued until it resumes. */
     public final void pause() {
         paused = true;
-        note("pause", 3);
+        traceEvent("pause", 3);
     }
 
     public final void resume() {
         paused = false;
-        note("resume", 4);
-        while (!overdue.isEmpty()) {
-            overdue.remove().run();
+        traceEvent("resume", 4);
+        while (!deferredTasks.isEmpty()) {
+            deferredTasks.remove().run();
         }
-        if (due != null) {
-            Runnable rest = due;
-            due = null;
-            rest.run();
+        if (deferredContinuation != null) {
+            Runnable continuation = deferredContinuation;
+            deferredContinuation = null;
+            continuation.run();
         } else {
-            wake();
+            scheduleWakeUp();
         }
     }
 
-    private void note(String what, int code) {
-        simulation.trace().note(simulation.nowUs(), nodeId, code, () -> name + " " + what);
+    private void traceEvent(String description, int code) {
+        simulation.trace().addEvent(simulation.nowUs(), nodeId, code, () -> name + " " + description);
     }
 
     /**
      * Runs a task outside the event loop, as another thread would, after {@code delayMs} on the process's clock. The
      * task is deferred while the process is paused, and dropped if the process has terminated.
      */
-    protected final void beside(long ms, Runnable task) {
-        int started = incarnation;
-        simulation.after(simulatedUs(nowMs() + ms) - simulation.nowUs(), () -> {
-            if (started == incarnation && paused) {
-                overdue.add(task);
-            } else if (started == incarnation && up()) {
+    protected final void scheduleBackgroundTask(long delayMs, Runnable task) {
+        int expectedIncarnation = incarnation;
+        simulation.schedule(toVirtualTimeUs(nowMs() + delayMs) - simulation.nowUs(), () -> {
+            if (expectedIncarnation == incarnation && paused) {
+                deferredTasks.add(task);
+            } else if (expectedIncarnation == incarnation && isUp()) {
                 task.run();
             }
         });
@@ -199,43 +199,43 @@ public abstract class SimProcess {
     // --- event loop ---
 
     /** Returns true if the inbox is full, in which case incoming messages should be dropped. */
-    protected final boolean isFull() {
-        return inbox.size() >= INBOX_MAX;
+    protected final boolean isInboxFull() {
+        return inbox.size() >= MAX_INBOX_SIZE;
     }
 
     /**
      * Queues a task for the next event-loop iteration, which passes it the process's current time. The task is dropped
      * if the process is down.
      */
-    protected final void input(LongConsumer input) {
-        if (up()) {
+    protected final void enqueueInput(LongConsumer input) {
+        if (isUp()) {
             inbox.add(input);
-            wake(simulation.nowUs() + TURN_US);
+            scheduleWakeUp(simulation.nowUs() + ITERATION_DELAY_US);
         }
     }
 
-    private void wake() {
-        wake(simulation.nowUs());
+    private void scheduleWakeUp() {
+        scheduleWakeUp(simulation.nowUs());
     }
 
-    private void wake(long atUs) {
+    private void scheduleWakeUp(long atUs) {
         if (phase != Phase.IDLE || atUs >= wakeAtUs) {
             return;
         }
         wakeAtUs = atUs;
-        int started = incarnation;
-        simulation.after(atUs - simulation.nowUs(), () -> {
-            if (started == incarnation && wakeAtUs == atUs && phase == Phase.IDLE) {
+        int expectedIncarnation = incarnation;
+        simulation.schedule(atUs - simulation.nowUs(), () -> {
+            if (expectedIncarnation == incarnation && wakeAtUs == atUs && phase == Phase.IDLE) {
                 wakeAtUs = Long.MAX_VALUE;
                 if (!paused) {
-                    turn();
+                    runIteration();
                 }
             }
         });
     }
 
-    protected final void takeInputs(long nowMs) {
-        for (int i = 0; i < INBOX_BATCH && !inbox.isEmpty(); i++) {
+    protected final void processInputs(long nowMs) {
+        for (int i = 0; i < MAX_INPUTS_PER_ITERATION && !inbox.isEmpty(); i++) {
             inbox.remove().accept(nowMs);
         }
     }
@@ -246,23 +246,23 @@ public abstract class SimProcess {
      * @param onDiskReady runs when the write completes, even if the process is paused
      * @param continuation the rest of the iteration; if the process is paused, it runs when the process resumes
      */
-    protected final void await(long diskUs, Runnable ready, Runnable rest) {
-        phase = Phase.IN_TURN;
-        int started = incarnation;
-        simulation.after(diskUs, () -> {
-            if (started == incarnation && up()) {
-                ready.run();
+    protected final void awaitDisk(long diskUs, Runnable onDiskReady, Runnable continuation) {
+        phase = Phase.AWAITING_DISK;
+        int expectedIncarnation = incarnation;
+        simulation.schedule(diskUs, () -> {
+            if (expectedIncarnation == incarnation && isUp()) {
+                onDiskReady.run();
                 if (paused) {
-                    due = rest;
+                    deferredContinuation = continuation;
                 } else {
-                    rest.run();
+                    continuation.run();
                 }
             }
         });
     }
 
     /** Marks the event loop as idle, so that new inputs can trigger the next iteration. */
-    protected final void turnEnds() {
+    protected final void markIdle() {
         phase = Phase.IDLE;
     }
 
@@ -271,7 +271,7 @@ public abstract class SimProcess {
      * comes first.
      */
     protected final void sleepUntil(long dueMs) {
-        long soonUs = simulation.nowUs() + TURN_US;
-        wake(inbox.isEmpty() ? Math.max(soonUs, simulatedUs(dueMs)) : soonUs);
+        long soonUs = simulation.nowUs() + ITERATION_DELAY_US;
+        scheduleWakeUp(inbox.isEmpty() ? Math.max(soonUs, toVirtualTimeUs(dueMs)) : soonUs);
     }
 }

@@ -13,9 +13,9 @@ public final class Simulation {
     private final long seed;
     private final EventQueue queue = new EventQueue();
     private final Trace trace = new Trace();
-    private Runnable afterEach = () -> {};
+    private Runnable afterEachEventHook = () -> {};
     private long nowUs;
-    private long events;
+    private long eventCount;
 
     public Simulation(long seed) {
         this.seed = seed;
@@ -30,8 +30,8 @@ public final class Simulation {
     }
 
     /** Returns the number of events processed so far. */
-    public long events() {
-        return events;
+    public long eventCount() {
+        return eventCount;
     }
 
     public Trace trace() {
@@ -42,7 +42,7 @@ public final class Simulation {
      * Creates the random generator for a named subsystem. Each name has its own sequence, so an extra random number
      * consumed by one subsystem does not affect the others.
      */
-    public RandomGenerator random(String subsystem) {
+    public RandomGenerator newRandom(String subsystem) {
         long mixed = seed;
         for (int i = 0; i < subsystem.length(); i++) {
             mixed = Trace.mix(mixed, subsystem.charAt(i));
@@ -54,7 +54,7 @@ public final class Simulation {
      * Schedules {@code action} to run after {@code delayUs} of virtual time, following all events already scheduled for
      * that instant.
      */
-    public void after(long delayUs, Runnable action) {
+    public void schedule(long delayUs, Runnable action) {
         queue.add(nowUs + Math.max(0, delayUs), action);
     }
 
@@ -62,20 +62,20 @@ public final class Simulation {
      * Runs {@code action} repeatedly, at random intervals with mean {@code meanMs}, until {@code isStopped} returns
      * true. Does nothing if the mean is 0.
      */
-    public void repeat(RandomGenerator random, int meanMs, BooleanSupplier over, Runnable action) {
+    public void scheduleRepeating(RandomGenerator random, int meanMs, BooleanSupplier isStopped, Runnable action) {
         if (meanMs > 0) {
-            after(exponential(random, meanMs * 1000L), () -> {
-                if (!over.getAsBoolean()) {
+            schedule(sampleExponential(random, meanMs * 1000L), () -> {
+                if (!isStopped.getAsBoolean()) {
                     action.run();
-                    repeat(random, meanMs, over, action);
+                    scheduleRepeating(random, meanMs, isStopped, action);
                 }
             });
         }
     }
 
     /** Sets a callback that runs after every event, typically to check invariants. */
-    public void afterEach(Runnable check) {
-        afterEach = check;
+    public void afterEachEvent(Runnable check) {
+        afterEachEventHook = check;
     }
 
     /** Processes the next event. Returns false if there is none. */
@@ -83,10 +83,10 @@ public final class Simulation {
         if (queue.isEmpty()) {
             return false;
         }
-        nowUs = queue.nextUs();
-        events++;
+        nowUs = queue.nextTimeUs();
+        eventCount++;
         queue.remove().run();
-        afterEach.run();
+        afterEachEventHook.run();
         return true;
     }
 
@@ -99,12 +99,12 @@ public final class Simulation {
      * Processes events until {@code condition} is true, for at most {@code limitUs} of virtual time. Returns whether
      * the condition is true.
      */
-    public boolean runUntil(BooleanSupplier goal, long limitUs) {
+    public boolean runUntil(BooleanSupplier condition, long limitUs) {
         long endUs = nowUs + limitUs;
-        while (!goal.getAsBoolean()) {
-            if (queue.isEmpty() || queue.nextUs() > endUs) {
+        while (!condition.getAsBoolean()) {
+            if (queue.isEmpty() || queue.nextTimeUs() > endUs) {
                 nowUs = endUs;
-                return goal.getAsBoolean();
+                return condition.getAsBoolean();
             }
             step();
         }
@@ -112,7 +112,7 @@ public final class Simulation {
     }
 
     /** Samples an exponential distribution with the given mean. The result is the same on every platform. */
-    public static long exponential(RandomGenerator random, long mean) {
+    public static long sampleExponential(RandomGenerator random, long mean) {
         return mean <= 0 ? 0 : (long) (-mean * StrictMath.log(1 - random.nextDouble()));
     }
 }

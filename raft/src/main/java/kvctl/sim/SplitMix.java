@@ -40,11 +40,11 @@ final class SplitMix implements RandomGenerator {
         if (Integer.bitCount(bound) == 1) {
             return nextInt() & bound - 1;
         }
-        int drawn;
+        int sample;
         do {
-            drawn = nextInt() >>> 1;
-        } while (drawn - drawn % bound > Integer.MAX_VALUE - (bound - 1));
-        return drawn % bound;
+            sample = nextInt() >>> 1;
+        } while (sample - sample % bound > Integer.MAX_VALUE - (bound - 1));
+        return sample % bound;
     }
 
     @Override
@@ -53,11 +53,11 @@ final class SplitMix implements RandomGenerator {
         if (Long.bitCount(bound) == 1) {
             return nextLong() & bound - 1;
         }
-        long drawn;
+        long sample;
         do {
-            drawn = nextLong() >>> 1;
-        } while (drawn - drawn % bound > Long.MAX_VALUE - (bound - 1));
-        return drawn % bound;
+            sample = nextLong() >>> 1;
+        } while (sample - sample % bound > Long.MAX_VALUE - (bound - 1));
+        return sample % bound;
     }
 
     @Override

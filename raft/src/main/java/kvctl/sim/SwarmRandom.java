@@ -9,33 +9,33 @@ import java.util.random.RandomGenerator;
  * @param random the random generator of the seed
  * @param electionTimeoutMs the minimum election timeout of the nodes under test
  */
-public record SwarmRandom(RandomGenerator random, int electionMs) {
+public record SwarmRandom(RandomGenerator random, int electionTimeoutMs) {
     /** The minimum election timeout that the arguments of {@link #scaleToElectionTimeout} assume. */
-    private static final int USUAL_ELECTION_MS = 300;
+    private static final int BASE_ELECTION_TIMEOUT_MS = 300;
 
     public int oneOf(int... values) {
         return values[random.nextInt(values.length)];
     }
 
     /** Returns 0 half of the time, and otherwise a random value up to {@code max}, rounded to two decimal places. */
-    public double maybe(double max) {
+    public double zeroOrUpTo(double max) {
         return random.nextBoolean() ? 0 : Math.round(random.nextDouble() * max * 100) / 100.0;
     }
 
     /** Returns 0 half of the time, and otherwise a random one of the given values. */
-    public int maybeOneOf(int... values) {
-        int drawn = random.nextInt(2 * values.length);
-        return drawn < values.length ? values[drawn] : 0;
+    public int zeroOrOneOf(int... values) {
+        int choice = random.nextInt(2 * values.length);
+        return choice < values.length ? values[choice] : 0;
     }
 
     /**
      * Scales values that were chosen for election timeouts of 300 to 600 ms in proportion to the actual election
      * timeout.
      */
-    public int[] times(int... usual) {
-        int[] scaled = usual.clone();
+    public int[] scaleToElectionTimeout(int... values) {
+        int[] scaled = values.clone();
         for (int i = 0; i < scaled.length; i++) {
-            scaled[i] = (int) ((long) usual[i] * electionMs / USUAL_ELECTION_MS);
+            scaled[i] = (int) ((long) values[i] * electionTimeoutMs / BASE_ELECTION_TIMEOUT_MS);
         }
         return scaled;
     }

@@ -11,14 +11,14 @@ import java.util.function.Supplier;
  */
 public final class Trace {
     /** The maximum number of rows retained. The oldest rows are discarded first. */
-    private static final int ROWS_MAX = 20_000;
+    private static final int MAX_ROWS = 20_000;
 
     private final ArrayDeque<String> rows = new ArrayDeque<>();
     private long hash = 1;
     private boolean recording;
     private int nodes;
-    private IntFunction<String> stateOf = nodeId -> "";
-    private String[] shown = new String[0];
+    private IntFunction<String> stateFormatter = nodeId -> "";
+    private String[] lastShownStates = new String[0];
 
     /** Returns a hash of all events so far. Two runs with the same hash executed the same events. */
     public long hash() {
@@ -29,14 +29,14 @@ public final class Trace {
      * Starts recording rows of text. Each node has a column that shows the result of {@code nodeStateFormatter}
      * whenever it changes.
      */
-    public void record(int nodeCount, IntFunction<String> stateOfNode) {
+    public void startRecording(int nodeCount, IntFunction<String> nodeStateFormatter) {
         recording = true;
         nodes = nodeCount;
-        stateOf = stateOfNode;
-        shown = new String[nodeCount + 1];
+        stateFormatter = nodeStateFormatter;
+        lastShownStates = new String[nodeCount + 1];
     }
 
-    public boolean recording() {
+    public boolean isRecording() {
         return recording;
     }
 
@@ -44,10 +44,10 @@ public final class Trace {
      * Mixes an event into the hash and, if recording is enabled, adds a row for it. A {@code nodeId} of 0 means that
      * the event belongs to no particular node.
      */
-    public void note(long timeUs, int nodeId, long digest, Supplier<String> text) {
+    public void addEvent(long timeUs, int nodeId, long digest, Supplier<String> text) {
         hash = mix(mix(mix(hash, timeUs), nodeId), digest);
         if (recording) {
-            row(timeUs, text.get());
+            addRow(timeUs, text.get());
         }
     }
 
@@ -55,27 +55,27 @@ public final class Trace {
      * Adds a row without changing the hash, if recording is enabled. Used for information that follows from events that
      * are already hashed.
      */
-    public void comment(long timeUs, Supplier<String> text) {
+    public void addComment(long timeUs, Supplier<String> text) {
         if (recording) {
-            row(timeUs, text.get());
+            addRow(timeUs, text.get());
         }
     }
 
-    private void row(long timeUs, String text) {
+    private void addRow(long timeUs, String text) {
         StringBuilder row = new StringBuilder(String.format("%6d.%03d ", timeUs / 1000, timeUs % 1000));
         for (int nodeId = 1; nodeId <= nodes; nodeId++) {
-            String state = stateOf.apply(nodeId);
-            row.append(String.format(" %-12s", state.equals(shown[nodeId]) ? "." : state));
-            shown[nodeId] = state;
+            String state = stateFormatter.apply(nodeId);
+            row.append(String.format(" %-12s", state.equals(lastShownStates[nodeId]) ? "." : state));
+            lastShownStates[nodeId] = state;
         }
         rows.add(row.append(' ').append(text).toString());
-        if (rows.size() > ROWS_MAX) {
+        if (rows.size() > MAX_ROWS) {
             rows.remove();
         }
     }
 
     /** Returns the recorded rows, preceded by a header line with the column names. */
-    public String text() {
+    public String format() {
         StringBuilder text = new StringBuilder(String.format("%10s ", "ms"));
         for (int nodeId = 1; nodeId <= nodes; nodeId++) {
             text.append(String.format(" %-12s", "S" + nodeId));
@@ -86,7 +86,7 @@ public final class Trace {
     }
 
     /** Removes and returns the rows recorded since the last call, without a header line. */
-    String takeRows() {
+    String drainRows() {
         StringBuilder text = new StringBuilder();
         rows.forEach(row -> text.append(row).append('\n'));
         rows.clear();
@@ -98,7 +98,7 @@ public final class Trace {
         while (rows.size() > count) {
             rows.remove();
         }
-        return text();
+        return format();
     }
 
     /** Mixes a value into a running hash, using the finalizer of MurmurHash3. */
@@ -112,10 +112,10 @@ public final class Trace {
     /** Mixes bytes into a running hash. */
     public static long mix(long hash, byte[] bytes) {
         long mixed = mix(hash, bytes.length);
-        ByteBuffer words = ByteBuffer.wrap(bytes);
+        ByteBuffer buffer = ByteBuffer.wrap(bytes);
         int i = 0;
         for (; i + 8 <= bytes.length; i += 8) {
-            mixed = mix(mixed, words.getLong(i));
+            mixed = mix(mixed, buffer.getLong(i));
         }
         for (; i < bytes.length; i++) {
             mixed = mix(mixed, bytes[i]);

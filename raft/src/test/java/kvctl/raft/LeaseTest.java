@@ -1,13 +1,12 @@
 package kvctl.raft;
 
-import static kvctl.raft.Bench.append;
-import static kvctl.raft.Bench.entries;
-import static kvctl.raft.Bench.one;
-import static kvctl.raft.Bench.only;
+import static kvctl.raft.RaftHarness.appendEntries;
+import static kvctl.raft.RaftHarness.entries;
+import static kvctl.raft.RaftHarness.messagesOfType;
+import static kvctl.raft.RaftHarness.singleMessage;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
-import kvctl.raft.Bench.Answer;
 import kvctl.raft.Message.AppendEntriesReply;
 import kvctl.raft.Message.PreVote;
 import kvctl.raft.Message.PreVoteReply;
@@ -15,6 +14,7 @@ import kvctl.raft.Message.ReadIndexReply;
 import kvctl.raft.Message.RequestVote;
 import kvctl.raft.Message.RequestVoteReply;
 import kvctl.raft.Message.TimeoutNow;
+import kvctl.raft.RaftHarness.RecordingCallback;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -25,50 +25,51 @@ class LeaseTest {
     /** The lease duration: the 300 ms election timeout minus 10% for clock drift and 2 ms for rounding. */
     private static final long LEASE_MS = 268;
 
-    private static Bench leader() {
-        Bench bench = new Bench(3).start().lead();
-        bench.ack(2, 1);
-        bench.pass(Bench.HEARTBEAT_MS);
-        bench.ack(2, 1);
-        return bench;
+    private static RaftHarness startLeader() {
+        RaftHarness harness = new RaftHarness(3).start().electAsLeader();
+        harness.ack(2, 1);
+        harness.advanceTime(RaftHarness.HEARTBEAT_MS);
+        harness.ack(2, 1);
+        return harness;
     }
 
     @Test
-    void C6_aLeaseRunsFromWhenTheAnsweredRoundWasBegun() {
-        Bench bench = leader();
-        assertThat(bench.readsUnderLease()).isTrue();
-        bench.pass(Bench.HEARTBEAT_MS);
-        long begunMs = bench.nowMs;
-        bench.nowMs += 40;
-        bench.ack(2, 1);
-        bench.nowMs = begunMs + LEASE_MS;
-        assertThat(bench.readsUnderLease()).isTrue();
-        bench.nowMs++;
-        assertThat(bench.readsUnderLease())
+    void C6_leaseIsMeasuredFromStartOfAcknowledgedHeartbeat() {
+        RaftHarness harness = startLeader();
+        assertThat(harness.tryLeaseRead()).isTrue();
+        harness.advanceTime(RaftHarness.HEARTBEAT_MS);
+        long roundStartMs = harness.nowMs;
+        harness.nowMs += 40;
+        harness.ack(2, 1);
+        harness.nowMs = roundStartMs + LEASE_MS;
+        assertThat(harness.tryLeaseRead()).isTrue();
+        harness.nowMs++;
+        assertThat(harness.tryLeaseRead())
                 .as("270 ms may be 300 by another clock")
                 .isFalse();
     }
 
     @Test
-    void C6_answersOfAMinorityGiveNoLease() {
-        Bench bench = new Bench(5).start().lead();
-        bench.ack(2, 1);
-        bench.ack(3, 1);
-        bench.pass(Bench.HEARTBEAT_MS);
-        bench.ack(3, 1);
-        assertThat(bench.readsUnderLease()).as("of the round before").isTrue();
-        bench.nowMs += LEASE_MS;
-        bench.ack(3, 1);
-        assertThat(bench.readsUnderLease()).isFalse();
+    void C6_minorityAcksDoNotRenewLease() {
+        RaftHarness harness = new RaftHarness(5).start().electAsLeader();
+        harness.ack(2, 1);
+        harness.ack(3, 1);
+        harness.advanceTime(RaftHarness.HEARTBEAT_MS);
+        harness.ack(3, 1);
+        assertThat(harness.tryLeaseRead()).as("of the round before").isTrue();
+        harness.nowMs += LEASE_MS;
+        harness.ack(3, 1);
+        assertThat(harness.tryLeaseRead()).isFalse();
     }
 
     @Test
-    void R3_thereIsNoLeaseBeforeTheTermsFirstEntryIsCommitted() {
-        Bench bench = new Bench(3).log(1).term(1, 0).start().lead();
-        bench.ack(2, 1);
-        assertThat(bench.readsUnderLease()).isFalse();
-        bench.ack(2, 2);
-        assertThat(bench.readsUnderLease()).isTrue();
+    void R3_leaderHasNoLeaseUntilNoopCommits() {
+        RaftHarness harness =
+                new RaftHarness(3).withLog(1).withHardState(1, 0).start().electAsLeader();
+        harness.ack(2, 1);
+        assertThat(harness.tryLeaseRead()).isFalse();
+        harness.ack(2, 2);
+        assertThat(harness.tryLeaseRead()).isTrue();
     }
 
     /**
@@ -76,79 +77,81 @@ class LeaseTest {
      * lease.
      */
     @Test
-    void C6_aLeaseIsAsLongAsAllWhoAnswerRefuseVotes() {
-        Bench bench = leader();
-        bench.pass(Bench.HEARTBEAT_MS);
-        bench.ack(2, 1);
-        bench.receive(3, new AppendEntriesReply(1, true, 1, 0, 0, bench.lastRound(), true, 100));
-        bench.nowMs += 80;
-        assertThat(bench.readsUnderLease()).isTrue();
-        bench.nowMs += 20;
-        assertThat(bench.readsUnderLease()).isFalse();
+    void C6_leaseIsLimitedByShortestFollowerElectionTimeout() {
+        RaftHarness harness = startLeader();
+        harness.advanceTime(RaftHarness.HEARTBEAT_MS);
+        harness.ack(2, 1);
+        harness.receive(3, new AppendEntriesReply(1, true, 1, 0, 0, harness.lastRound(), true, 100));
+        harness.nowMs += 80;
+        assertThat(harness.tryLeaseRead()).isTrue();
+        harness.nowMs += 20;
+        assertThat(harness.tryLeaseRead()).isFalse();
     }
 
     /** A delayed TimeoutNow can start an election much later, even while followers still hear from this leader (C7). */
     @Test
-    void R14_C7_whoHasSentTimeoutNowHasNoLeaseInThatTerm() {
-        Bench bench = leader();
-        bench.turn.transferLeadership(Bench.GROUP, 2, bench.nowMs);
-        assertThat(bench.readsUnderLease()).as("not sent yet").isTrue();
-        assertThat(only(TimeoutNow.class, bench.turn())).hasSize(1);
-        assertThat(bench.readsUnderLease()).isFalse();
+    void R14_C7_sendingTimeoutNowRevokesLeaseForRestOfTerm() {
+        RaftHarness harness = startLeader();
+        harness.multiRaft.transferLeadership(RaftHarness.GROUP, 2, harness.nowMs);
+        assertThat(harness.tryLeaseRead()).as("not sent yet").isTrue();
+        assertThat(messagesOfType(TimeoutNow.class, harness.runIteration())).hasSize(1);
+        assertThat(harness.tryLeaseRead()).isFalse();
         for (int i = 0; i < 30; i++) {
-            bench.pass(Bench.HEARTBEAT_MS);
-            bench.ack(2, 1);
-            bench.ack(3, 1);
+            harness.advanceTime(RaftHarness.HEARTBEAT_MS);
+            harness.ack(2, 1);
+            harness.ack(3, 1);
         }
-        assertThat(bench.propose("x").failure).as("the transfer was given up").isNull();
-        assertThat(bench.readsUnderLease()).isFalse();
-        bench.receive(3, new PreVoteReply(7, false));
-        bench.lead();
-        bench.ack(2, bench.status().lastLogIndex());
-        assertThat(bench.readsUnderLease()).as("in another term").isTrue();
+        assertThat(harness.propose("x").failure).as("the transfer was given up").isNull();
+        assertThat(harness.tryLeaseRead()).isFalse();
+        harness.receive(3, new PreVoteReply(7, false));
+        harness.electAsLeader();
+        harness.ack(2, harness.status().lastLogIndex());
+        assertThat(harness.tryLeaseRead()).as("in another term").isTrue();
     }
 
     /** The timer clock excludes process pauses, but the lease must include them. */
     @Test
-    void C7_timeThatWasNotCountedEndsALease() {
-        Bench bench = leader();
-        bench.turn.skip(LEASE_MS + 1);
-        assertThat(bench.readsUnderLease()).isFalse();
-        bench.pass(Bench.HEARTBEAT_MS);
-        bench.ack(2, 1);
-        assertThat(bench.readsUnderLease()).as("after a new round").isTrue();
+    void C7_processPauseExpiresLease() {
+        RaftHarness harness = startLeader();
+        harness.multiRaft.addSkippedTime(LEASE_MS + 1);
+        assertThat(harness.tryLeaseRead()).isFalse();
+        harness.advanceTime(RaftHarness.HEARTBEAT_MS);
+        harness.ack(2, 1);
+        assertThat(harness.tryLeaseRead()).as("after a new round").isTrue();
     }
 
     @Test
-    void C3_aLeaseEndsWithTheTerm() {
-        Bench bench = leader();
-        bench.receive(3, new PreVoteReply(7, false));
-        assertThat(bench.readsUnderLease()).isFalse();
+    void C3_leaseIsLostOnTermChange() {
+        RaftHarness harness = startLeader();
+        harness.receive(3, new PreVoteReply(7, false));
+        assertThat(harness.tryLeaseRead()).isFalse();
     }
 
     // --- the basis of the lease: a replica that recently heard from the leader does not vote ---
 
     /** A restarted replica cannot know whether it heard from a leader just before the restart. */
     @Test
-    void C6_aRestartedReplicaRefusesVotesForAShortestElectionTimeout() {
+    void C6_restartedReplicaRefusesToVoteForMinElectionTimeout() {
         for (long term : new long[] {0, 1}) {
-            Bench bench = new Bench(3).term(term, 0).started();
-            PreVoteReply reply = one(PreVoteReply.class, bench.receive(3, new PreVote(term + 1, 3, 0, 0)));
+            RaftHarness harness = new RaftHarness(3).withHardState(term, 0).startWithoutBackdating();
+            PreVoteReply reply = singleMessage(PreVoteReply.class, harness.receive(3, new PreVote(term + 1, 3, 0, 0)));
             assertThat(reply.voteGranted())
                     .as("in term 0 it has answered no leader")
                     .isEqualTo(term == 0);
-            List<Bench.Sent> vote = bench.receive(3, new RequestVote(term + 1, 3, 0, 0, false));
-            assertThat(only(RequestVoteReply.class, vote)).hasSize(term == 0 ? 1 : 0);
-            assertThat(bench.status().currentTerm()).isEqualTo(1);
+            List<RaftHarness.SentMessage> vote = harness.receive(3, new RequestVote(term + 1, 3, 0, 0, false));
+            assertThat(messagesOfType(RequestVoteReply.class, vote)).hasSize(term == 0 ? 1 : 0);
+            assertThat(harness.status().currentTerm()).isEqualTo(1);
         }
-        Bench later = new Bench(3).term(1, 0).started();
-        later.nowMs += Bench.ELECTION_MIN_MS - 1;
-        assertThat(only(RequestVoteReply.class, later.receive(3, new RequestVote(2, 3, 0, 0, false))))
+        RaftHarness later = new RaftHarness(3).withHardState(1, 0).startWithoutBackdating();
+        later.nowMs += RaftHarness.ELECTION_MIN_MS - 1;
+        assertThat(messagesOfType(RequestVoteReply.class, later.receive(3, new RequestVote(2, 3, 0, 0, false))))
                 .isEmpty();
         later.nowMs++;
-        later.hold();
+        later.startBatch();
         later.receive(3, new RequestVote(2, 3, 0, 0, false));
-        assertThat(one(RequestVoteReply.class, later.go().turn()).voteGranted()).isTrue();
+        assertThat(singleMessage(RequestVoteReply.class, later.endBatch().runIteration())
+                        .voteGranted())
+                .isTrue();
     }
 
     /**
@@ -156,14 +159,14 @@ class LeaseTest {
      * to vote.
      */
     @Test
-    void C6_whoHeardALeaderRefusesVotesInNewerTermsToo() {
-        Bench bench = new Bench(3).start();
-        bench.receive(2, append(1, 0, 0, entries(1, 1), 1));
-        bench.receive(3, new AppendEntriesReply(5, false, 0, 0, 0, 0, true, 300));
-        assertThat(bench.status().currentTerm()).isEqualTo(5);
-        assertThat(bench.receive(3, new RequestVote(6, 3, 1, 1, false))).isEmpty();
-        bench.nowMs += Bench.ELECTION_MIN_MS - 1;
-        assertThat(bench.receive(3, new RequestVote(6, 3, 1, 1, false))).isEmpty();
+    void C6_recentLeaderContactBlocksVotesEvenInHigherTerm() {
+        RaftHarness harness = new RaftHarness(3).start();
+        harness.receive(2, appendEntries(1, 0, 0, entries(1, 1), 1));
+        harness.receive(3, new AppendEntriesReply(5, false, 0, 0, 0, 0, true, 300));
+        assertThat(harness.status().currentTerm()).isEqualTo(5);
+        assertThat(harness.receive(3, new RequestVote(6, 3, 1, 1, false))).isEmpty();
+        harness.nowMs += RaftHarness.ELECTION_MIN_MS - 1;
+        assertThat(harness.receive(3, new RequestVote(6, 3, 1, 1, false))).isEmpty();
     }
 
     // --- staleness bounds ---
@@ -173,70 +176,74 @@ class LeaseTest {
      * fastest permitted clock.
      */
     @Test
-    void C10_aFollowerKnowsHowOldItsDataIsAsOfItsLastQuestion() {
-        Bench bench = new Bench(3).start();
-        assertThat(bench.recency()).isEqualTo(new ReadFreshness(-1, Long.MAX_VALUE, true));
-        bench.receive(2, append(1, 0, 0, entries(1, 1, 1), 2));
-        bench.nowMs += 7;
-        assertThat(bench.recency())
+    void C10_followerStalenessIsMeasuredFromLastReadIndexRequest() {
+        RaftHarness harness = new RaftHarness(3).start();
+        assertThat(harness.readFreshness()).isEqualTo(new ReadFreshness(-1, Long.MAX_VALUE, true));
+        harness.receive(2, appendEntries(1, 0, 0, entries(1, 1, 1), 2));
+        harness.nowMs += 7;
+        assertThat(harness.readFreshness())
                 .as("hearing the leader is no proof that it leads")
                 .isEqualTo(new ReadFreshness(7, Long.MAX_VALUE, true));
-        Answer read = bench.readHere();
-        long askedMs = bench.nowMs;
-        bench.nowMs += 20;
-        Message.ReadIndex question = only(Message.ReadIndex.class, bench.sent).get(0);
-        bench.receive(2, new ReadIndexReply(1, question.token(), 3));
-        assertThat(bench.recency().ageMs()).as("3 is not applied").isEqualTo(Long.MAX_VALUE);
-        bench.receive(2, append(1, 2, 1, entries(3, 1), 3));
-        assertThat(read.isDone()).isTrue();
-        bench.nowMs = askedMs + 90;
-        assertThat(bench.recency().ageMs()).isEqualTo(102);
-        bench.turn.skip(900);
-        assertThat(bench.recency()).isEqualTo(new ReadFreshness(970, 1102, true));
+        RecordingCallback read = harness.readOnAnyReplica();
+        long requestedMs = harness.nowMs;
+        harness.nowMs += 20;
+        Message.ReadIndex request =
+                messagesOfType(Message.ReadIndex.class, harness.sent).get(0);
+        harness.receive(2, new ReadIndexReply(1, request.token(), 3));
+        assertThat(harness.readFreshness().ageMs()).as("3 is not applied").isEqualTo(Long.MAX_VALUE);
+        harness.receive(2, appendEntries(1, 2, 1, entries(3, 1), 3));
+        assertThat(read.hasSucceeded()).isTrue();
+        harness.nowMs = requestedMs + 90;
+        assertThat(harness.readFreshness().ageMs()).isEqualTo(102);
+        harness.multiRaft.addSkippedTime(900);
+        assertThat(harness.readFreshness()).isEqualTo(new ReadFreshness(970, 1102, true));
     }
 
     @Test
-    void C10_aLeaderKnowsHowOldItsDataIsAsOfItsLastAnsweredRound() {
-        Bench bench = leader();
-        bench.nowMs += 90;
-        assertThat(bench.recency()).isEqualTo(new ReadFreshness(90, 102, true));
+    void C10_leaderStalenessIsMeasuredFromLastAckedHeartbeat() {
+        RaftHarness harness = startLeader();
+        harness.nowMs += 90;
+        assertThat(harness.readFreshness()).isEqualTo(new ReadFreshness(90, 102, true));
     }
 
     /** After a restart, previously applied entries are still in the log but may be missing from the state machine. */
     @Test
-    void C4_aRestartedReplicaSaysThatItMayLackWhatItHad() {
-        Bench bench = new Bench(3).log(1, 1, 1).term(1, 0).start();
-        assertThat(bench.recency().isWhole()).isFalse();
-        bench.receive(2, append(1, 2, 1, List.of(), 2));
-        assertThat(bench.recency().isWhole()).isFalse();
-        bench.receive(2, append(1, 3, 1, List.of(), 3));
-        assertThat(bench.recency().isWhole()).isTrue();
+    void C4_restartedReplicaIsNotFullyRestoredUntilLogIsReapplied() {
+        RaftHarness harness =
+                new RaftHarness(3).withLog(1, 1, 1).withHardState(1, 0).start();
+        assertThat(harness.readFreshness().isFullyRestored()).isFalse();
+        harness.receive(2, appendEntries(1, 2, 1, List.of(), 2));
+        assertThat(harness.readFreshness().isFullyRestored()).isFalse();
+        harness.receive(2, appendEntries(1, 3, 1, List.of(), 3));
+        assertThat(harness.readFreshness().isFullyRestored()).isTrue();
 
-        Bench overwritten = new Bench(3).log(1, 1, 1).term(1, 0).start();
-        overwritten.receive(2, append(2, 2, 1, entries(3, 2, 2), 2));
-        assertThat(overwritten.recency().isWhole())
+        RaftHarness overwritten =
+                new RaftHarness(3).withLog(1, 1, 1).withHardState(1, 0).start();
+        overwritten.receive(2, appendEntries(2, 2, 1, entries(3, 2, 2), 2));
+        assertThat(overwritten.readFreshness().isFullyRestored())
                 .as("the third was not committed, so it was not applied")
                 .isTrue();
 
-        Bench forgetful = new Bench(3).term(3, 2).forgetful().start();
-        assertThat(forgetful.recency().isWhole()).isFalse();
+        RaftHarness recovering =
+                new RaftHarness(3).withHardState(3, 2).recovering().start();
+        assertThat(recovering.readFreshness().isFullyRestored()).isFalse();
     }
 
     // --- writes acknowledged by the leader alone ---
 
     @Test
-    void anAcceptedCommandIsOnTheLeadersDiskAndGoesOnLikeOthers() {
-        Bench bench = leader();
-        Answer accepted = bench.accept("x");
+    void leaderAckedWriteIsDurableOnLeaderAndReplicatedNormally() {
+        RaftHarness harness = startLeader();
+        RecordingCallback accepted = harness.proposeWithLeaderAck("x");
         assertThat(accepted.index).isEqualTo(2);
         assertThat(accepted.reply).as("the term").isEqualTo(1L);
-        assertThat(bench.savedTerms()).containsExactly(1L, 1L);
-        Answer proposed = bench.propose("y");
-        assertThat(bench.machine.applied).isEmpty();
-        bench.ack(2, 3);
-        assertThat(bench.machine.applied).containsExactly("x", "y");
+        assertThat(harness.savedTerms()).containsExactly(1L, 1L);
+        RecordingCallback proposed = harness.propose("y");
+        assertThat(harness.machine.applied).isEmpty();
+        harness.ack(2, 3);
+        assertThat(harness.machine.applied).containsExactly("x", "y");
         assertThat(proposed.reply).isEqualTo("y");
-        assertThat(accepted.answers).isEqualTo(1);
+        assertThat(accepted.callCount).isEqualTo(1);
     }
 
     /**
@@ -244,26 +251,26 @@ class LeaseTest {
      * to another group.
      */
     @Test
-    void aNewLeaderAcceptsNothingAloneUntilItKnowsWhatWasDecided() {
-        Bench bench = new Bench(3).start().lead();
-        Answer early = bench.accept("x");
-        assertThat(early.answers).isZero();
-        bench.ack(2, 2);
+    void newLeaderWaitsForQuorumOnLeaderAckWriteUntilNoopIsApplied() {
+        RaftHarness harness = new RaftHarness(3).start().electAsLeader();
+        RecordingCallback early = harness.proposeWithLeaderAck("x");
+        assertThat(early.callCount).isZero();
+        harness.ack(2, 2);
         assertThat(early.reply).isEqualTo("x");
     }
 
     @Test
-    void R16_whoLosesTheLeadershipInThatTurnDoesNotSayAccepted() {
-        Bench bench = leader();
-        bench.hold();
-        Answer accepted = bench.accept("x");
-        bench.go().receive(3, new PreVoteReply(7, false));
+    void R16_leaderAckWriteFailsIfLeadershipIsLostBeforeSave() {
+        RaftHarness harness = startLeader();
+        harness.startBatch();
+        RecordingCallback accepted = harness.proposeWithLeaderAck("x");
+        harness.endBatch().receive(3, new PreVoteReply(7, false));
         assertThat(accepted.failure).isEqualTo(CompletionCallback.Failure.LOST_LEADERSHIP);
-        assertThat(bench.accept("y").failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
-        Bench stopping = leader();
-        stopping.hold();
-        Answer waiting = stopping.accept("x");
-        stopping.turn.stop();
+        assertThat(harness.proposeWithLeaderAck("y").failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
+        RaftHarness stopping = startLeader();
+        stopping.startBatch();
+        RecordingCallback waiting = stopping.proposeWithLeaderAck("x");
+        stopping.multiRaft.stop();
         assertThat(waiting.failure).isEqualTo(CompletionCallback.Failure.STOPPED);
     }
 }

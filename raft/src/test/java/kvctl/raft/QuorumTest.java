@@ -31,7 +31,7 @@ class QuorumTest {
                 && (quorum.outgoing().isEmpty() || isMajority(quorum.outgoing(), votes));
     }
 
-    private static List<Integer> members(SplittableRandom random, int least) {
+    private static List<Integer> randomVoters(SplittableRandom random, int minSize) {
         List<Integer> members = new ArrayList<>();
         int share = 1 + random.nextInt(5);
         do {
@@ -41,35 +41,35 @@ class QuorumTest {
                     members.add(node);
                 }
             }
-        } while (members.size() < least);
+        } while (members.size() < minSize);
         return members;
     }
 
     @Test
-    void M2_everyQuestionNeedsAMajorityOfBothSets() {
+    void M2_jointQuorumRequiresMajorityOfBothVoterSets() {
         SplittableRandom random = new SplittableRandom(1);
         int joint = 0;
         for (int round = 0; round < 500; round++) {
-            Quorum quorum = new Quorum(members(random, 1), members(random, 0));
+            Quorum quorum = new Quorum(randomVoters(random, 1), randomVoters(random, 0));
             joint += quorum.outgoing().isEmpty() ? 0 : 1;
             long[] values = LongStream.generate(() -> random.nextInt(5))
                     .limit(NODES + 1)
                     .toArray();
             for (int votes = 0; votes < 2 << NODES; votes += 2) {
                 int yes = votes;
-                assertThat(quorum.reached(node -> (yes >> node & 1) == 1))
+                assertThat(quorum.isReached(node -> (yes >> node & 1) == 1))
                         .as("%s, votes %s", quorum, Integer.toBinaryString(yes))
                         .isEqualTo(isQuorum(quorum, yes));
-                assertThat(quorum.lost(node -> (yes >> node & 1) == 1)).isEqualTo(!isQuorum(quorum, ~yes));
+                assertThat(quorum.isImpossible(node -> (yes >> node & 1) == 1)).isEqualTo(!isQuorum(quorum, ~yes));
             }
-            assertThat(quorum.reachedValue(node -> values[node]))
+            assertThat(quorum.highestQuorumValue(node -> values[node]))
                     .as("%s of %s", quorum, values)
-                    .isEqualTo(highestThatAQuorumHas(quorum, node -> values[node]));
+                    .isEqualTo(bruteForceQuorumValue(quorum, node -> values[node]));
         }
         assertThat(joint).isBetween(400, 499);
     }
 
-    private static long highestThatAQuorumHas(Quorum quorum, IntToLongFunction value) {
+    private static long bruteForceQuorumValue(Quorum quorum, IntToLongFunction value) {
         for (long highest = 5; highest > 0; highest--) {
             int votes = 0;
             for (int node = 1; node <= NODES; node++) {
@@ -83,18 +83,18 @@ class QuorumTest {
     }
 
     @Test
-    void M2_twoQuorumsAlwaysShareAMember() {
+    void M2_quorumsOfConsecutiveConfigurationsIntersect() {
         SplittableRandom random = new SplittableRandom(2);
         for (int round = 0; round < 300; round++) {
-            List<Integer> before = members(random, 1);
-            List<Integer> after = members(random, 1);
+            List<Integer> before = randomVoters(random, 1);
+            List<Integer> after = randomVoters(random, 1);
             List<Quorum> steps = List.of(Quorum.of(before), new Quorum(after, before), Quorum.of(after));
             for (int votes = 0; votes < 2 << NODES; votes += 2) {
                 int yes = votes;
                 for (int step = 0; step < 3; step++) {
                     for (int next = Math.max(0, step - 1); next <= Math.min(2, step + 1); next++) {
-                        boolean both = steps.get(step).reached(node -> (yes >> node & 1) == 1)
-                                && steps.get(next).reached(node -> (yes >> node & 1) == 0);
+                        boolean both = steps.get(step).isReached(node -> (yes >> node & 1) == 1)
+                                && steps.get(next).isReached(node -> (yes >> node & 1) == 0);
                         assertThat(both)
                                 .as("%s and %s", steps.get(step), steps.get(next))
                                 .isFalse();

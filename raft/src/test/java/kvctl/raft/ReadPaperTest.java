@@ -1,14 +1,14 @@
 package kvctl.raft;
 
-import static kvctl.raft.Bench.append;
-import static kvctl.raft.Bench.one;
-import static kvctl.raft.Bench.only;
+import static kvctl.raft.RaftHarness.appendEntries;
+import static kvctl.raft.RaftHarness.messagesOfType;
+import static kvctl.raft.RaftHarness.singleMessage;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
-import kvctl.raft.Bench.Answer;
 import kvctl.raft.Message.AppendEntries;
 import kvctl.raft.Message.AppendEntriesReply;
+import kvctl.raft.RaftHarness.RecordingCallback;
 import org.junit.jupiter.api.Test;
 
 /** Tests linearizable reads on the leader (Raft paper §8, thesis §6.4; HAZARDS R3, C1-C4). */
@@ -16,16 +16,16 @@ class ReadPaperTest {
 
     /** "A leader must check whether it has been deposed before processing a read-only request." (§8) */
     @Test
-    void aReadWaitsForAMajorityThatAnswersAfterItsArrival() {
-        Bench bench = new Bench(5).start().lead();
-        bench.ack(2, 1);
-        bench.ack(3, 1);
-        Answer read = bench.read();
-        assertThat(read.answers).isZero();
-        bench.ack(2, 1);
-        assertThat(read.answers).isZero();
-        bench.ack(3, 1);
-        assertThat(read.isDone()).isTrue();
+    void readWaitsForQuorumToAcknowledgeLaterHeartbeat() {
+        RaftHarness harness = new RaftHarness(5).start().electAsLeader();
+        harness.ack(2, 1);
+        harness.ack(3, 1);
+        RecordingCallback read = harness.read();
+        assertThat(read.callCount).isZero();
+        harness.ack(2, 1);
+        assertThat(read.callCount).isZero();
+        harness.ack(3, 1);
+        assertThat(read.hasSucceeded()).isTrue();
     }
 
     /**
@@ -33,39 +33,40 @@ class ReadPaperTest {
      * §8).
      */
     @Test
-    void C1_R3_aReadWaitsForTheTermsNoop() {
-        Bench bench = new Bench(3).log(1).term(1, 0).start().lead();
-        Answer read = bench.read();
-        bench.ack(2, 1);
-        bench.pass(Bench.HEARTBEAT_MS);
-        assertThat(read.answers).as("commit index 0 may be old").isZero();
-        bench.ack(2, 2);
-        bench.turn();
-        bench.ack(2, 2);
-        assertThat(read.isDone()).isTrue();
+    void C1_R3_readWaitsUntilLeadersNoopCommits() {
+        RaftHarness harness =
+                new RaftHarness(3).withLog(1).withHardState(1, 0).start().electAsLeader();
+        RecordingCallback read = harness.read();
+        harness.ack(2, 1);
+        harness.advanceTime(RaftHarness.HEARTBEAT_MS);
+        assertThat(read.callCount).as("commit index 0 may be old").isZero();
+        harness.ack(2, 2);
+        harness.runIteration();
+        harness.ack(2, 2);
+        assertThat(read.hasSucceeded()).isTrue();
         assertThat(read.index).isEqualTo(2);
     }
 
     @Test
-    void C2_lateAnswersToAnOlderRoundDoNotConfirmANewerRead() {
-        Bench bench = new Bench(3).start().lead();
-        bench.ack(2, 1);
-        long before = bench.lastRound();
-        Answer read = bench.read();
-        bench.ack(2, 1, before);
-        bench.ack(3, 1, before);
-        assertThat(read.answers).isZero();
-        bench.ack(3, 1);
-        assertThat(read.isDone()).isTrue();
+    void C2_delayedAcksOfEarlierHeartbeatDoNotConfirmRead() {
+        RaftHarness harness = new RaftHarness(3).start().electAsLeader();
+        harness.ack(2, 1);
+        long before = harness.lastRound();
+        RecordingCallback read = harness.read();
+        harness.ack(2, 1, before);
+        harness.ack(3, 1, before);
+        assertThat(read.callCount).isZero();
+        harness.ack(3, 1);
+        assertThat(read.hasSucceeded()).isTrue();
     }
 
     @Test
-    void C2_anAnswerOfAnotherTermConfirmsNothing() {
-        Bench bench = new Bench(3).start().lead();
-        bench.ack(2, 1);
-        Answer read = bench.read();
-        bench.receive(2, new Message.AppendEntriesReply(0, true, 1, 0, 0, bench.lastRound(), true, 300));
-        assertThat(read.answers).isZero();
+    void C2_ackFromOlderTermDoesNotConfirmRead() {
+        RaftHarness harness = new RaftHarness(3).start().electAsLeader();
+        harness.ack(2, 1);
+        RecordingCallback read = harness.read();
+        harness.receive(2, new Message.AppendEntriesReply(0, true, 1, 0, 0, harness.lastRound(), true, 300));
+        assertThat(read.callCount).isZero();
     }
 
     /**
@@ -74,83 +75,83 @@ class ReadPaperTest {
      * round, it would keep confirming reads even after the leader was deposed.
      */
     @Test
-    void C2_theRefusalOfAnOldTermsMessageConfirmsNothing() {
-        Bench follower = new Bench(3).term(5, 0).start();
+    void C2_rejectionOfOldTermMessageDoesNotConfirmRead() {
+        RaftHarness follower = new RaftHarness(3).withHardState(5, 0).start();
         AppendEntries late = new AppendEntries(4, 2, 0, 0, List.of(), 0, 0, 93);
-        AppendEntriesReply refusal = one(AppendEntriesReply.class, follower.receive(2, late));
-        assertThat(refusal.term()).isEqualTo(5);
-        assertThat(refusal.round()).isZero();
+        AppendEntriesReply rejection = singleMessage(AppendEntriesReply.class, follower.receive(2, late));
+        assertThat(rejection.term()).isEqualTo(5);
+        assertThat(rejection.round()).isZero();
 
-        Bench leader = new Bench(3).start().lead();
+        RaftHarness leader = new RaftHarness(3).start().electAsLeader();
         leader.ack(2, 1);
         leader.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, 0, true, 300));
-        Answer read = leader.read();
-        assertThat(read.answers).isZero();
+        RecordingCallback read = leader.read();
+        assertThat(read.callCount).isZero();
         leader.ack(3, 1);
-        assertThat(read.isDone()).isTrue();
+        assertThat(read.hasSucceeded()).isTrue();
     }
 
     @Test
     void C3_readsFailWhenLeadershipIsLost() {
-        Bench bench = new Bench(3).start().lead();
-        bench.ack(2, 1);
-        Answer read = bench.read();
-        bench.receive(2, append(2, 0, 0, List.of(), 0));
+        RaftHarness harness = new RaftHarness(3).start().electAsLeader();
+        harness.ack(2, 1);
+        RecordingCallback read = harness.read();
+        harness.receive(2, appendEntries(2, 0, 0, List.of(), 0));
         assertThat(read.failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
-        assertThat(read.answers).isEqualTo(1);
+        assertThat(read.callCount).isEqualTo(1);
     }
 
     @Test
-    void C4_aReadIsServedOnlyWhenItsIndexIsApplied() {
+    void C4_readIsServedOnlyAfterReadIndexIsApplied() {
         RaftConfig.Limits oneByOne =
                 new RaftConfig.Limits(1 << 20, 64, 8 << 20, 1 << 20, 10, 1, 10_000, 16 << 20, 1_000, 256 << 10);
-        Bench bench = new Bench(3, oneByOne).start().lead();
-        bench.ack(2, 1);
-        bench.hold();
-        bench.propose("a");
-        bench.propose("b");
-        bench.propose("c");
-        bench.go().turn();
-        bench.ack(2, 4);
-        Answer read = bench.read();
-        bench.ack(2, 4);
-        for (int i = 0; i < 10 && !read.isDone(); i++) {
-            bench.turn();
+        RaftHarness harness = new RaftHarness(3, oneByOne).start().electAsLeader();
+        harness.ack(2, 1);
+        harness.startBatch();
+        harness.propose("a");
+        harness.propose("b");
+        harness.propose("c");
+        harness.endBatch().runIteration();
+        harness.ack(2, 4);
+        RecordingCallback read = harness.read();
+        harness.ack(2, 4);
+        for (int i = 0; i < 10 && !read.hasSucceeded(); i++) {
+            harness.runIteration();
         }
-        assertThat(read.isDone()).isTrue();
-        assertThat(bench.machine.applied).containsExactly("a", "b", "c");
+        assertThat(read.hasSucceeded()).isTrue();
+        assertThat(harness.machine.applied).containsExactly("a", "b", "c");
     }
 
     @Test
-    void readsThatWaitTogetherShareOneRound() {
-        Bench bench = new Bench(3).start().lead();
-        bench.ack(2, 1);
-        bench.ack(3, 1);
-        int before = bench.sent.size();
-        bench.hold();
-        List<Answer> reads = List.of(bench.read(), bench.read(), bench.read());
-        bench.go().turn();
-        assertThat(only(AppendEntries.class, bench.sent.subList(before, bench.sent.size())))
+    void batchedReadsShareOneHeartbeatRound() {
+        RaftHarness harness = new RaftHarness(3).start().electAsLeader();
+        harness.ack(2, 1);
+        harness.ack(3, 1);
+        int before = harness.sent.size();
+        harness.startBatch();
+        List<RecordingCallback> reads = List.of(harness.read(), harness.read(), harness.read());
+        harness.endBatch().runIteration();
+        assertThat(messagesOfType(AppendEntries.class, harness.sent.subList(before, harness.sent.size())))
                 .hasSize(2);
-        bench.ack(2, 1);
-        assertThat(reads).allMatch(Answer::isDone);
+        harness.ack(2, 1);
+        assertThat(reads).allMatch(RecordingCallback::hasSucceeded);
     }
 
     @Test
-    void A1_waitingReadsAreBounded() {
+    void A1_pendingReadsAreBounded() {
         RaftConfig.Limits limits =
                 new RaftConfig.Limits(1 << 20, 64, 8 << 20, 1 << 20, 2, 8 << 20, 10_000, 16 << 20, 1_000, 256 << 10);
-        Bench bench = new Bench(3, limits).start().lead();
-        bench.read();
-        bench.read();
-        assertThat(bench.read().failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
+        RaftHarness harness = new RaftHarness(3, limits).start().electAsLeader();
+        harness.read();
+        harness.read();
+        assertThat(harness.read().failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
     }
 
     @Test
-    void aFollowerRefusesAndTheOnlyMemberNeedsNobody() {
-        assertThat(new Bench(3).start().read().failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
-        Bench alone = new Bench(1).start();
-        alone.pass(Bench.ELECTION_MIN_MS);
-        assertThat(alone.read().isDone()).isTrue();
+    void followerRejectsLeaderReadAndSingleVoterServesItAlone() {
+        assertThat(new RaftHarness(3).start().read().failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
+        RaftHarness alone = new RaftHarness(1).start();
+        alone.advanceTime(RaftHarness.ELECTION_MIN_MS);
+        assertThat(alone.read().hasSucceeded()).isTrue();
     }
 }

@@ -1,10 +1,10 @@
 package kvctl.raft;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static kvctl.raft.Bench.append;
-import static kvctl.raft.Bench.entries;
-import static kvctl.raft.Bench.one;
-import static kvctl.raft.Bench.only;
+import static kvctl.raft.RaftHarness.appendEntries;
+import static kvctl.raft.RaftHarness.entries;
+import static kvctl.raft.RaftHarness.messagesOfType;
+import static kvctl.raft.RaftHarness.singleMessage;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -13,23 +13,23 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.zip.CRC32C;
-import kvctl.raft.Bench.Sent;
 import kvctl.raft.Message.AppendEntries;
 import kvctl.raft.Message.AppendEntriesReply;
 import kvctl.raft.Message.InstallSnapshot;
 import kvctl.raft.Message.InstallSnapshotReply;
+import kvctl.raft.RaftHarness.SentMessage;
 import org.junit.jupiter.api.Test;
 
 /** Tests log compaction and snapshot transfer (Raft paper §7; HAZARDS S3 to S12). */
 class SnapshotPaperTest {
-    private static final RaftConfig.Limits TINY =
-            RaftConfig.Limits.DEFAULT.withSnapshots(3, 1 << 20, 1).withChunkBytes(4);
+    private static final RaftConfig.Limits TINY_LIMITS =
+            RaftConfig.Limits.DEFAULT.withSnapshotThresholds(3, 1 << 20, 1).withChunkBytes(4);
 
     /**
      * Creates one chunk of a snapshot from leader 2. The whole snapshot has the content "x,y" and ends at
      * {@code index}.
      */
-    private static InstallSnapshot chunk(
+    private static InstallSnapshot snapshotChunk(
             long index, long term, long transferId, String data, int offset, boolean done) {
         byte[] all = "x,y".getBytes(UTF_8);
         CRC32C digest = new CRC32C();
@@ -47,39 +47,41 @@ class SnapshotPaperTest {
                 1);
     }
 
-    private static InstallSnapshot whole(long index, long term) {
-        return chunk(index, term, 1, "x,y", 0, true);
+    private static InstallSnapshot singleChunkSnapshot(long index, long term) {
+        return snapshotChunk(index, term, 1, "x,y", 0, true);
     }
 
     @Test
-    void S12_theLogsPrefixIsDroppedWhenItHasGrownInEntries() {
-        Bench bench = new Bench(1, TINY).start();
-        bench.pass(Bench.ELECTION_MIN_MS);
+    void S12_logIsCompactedWhenEntryLimitIsExceeded() {
+        RaftHarness harness = new RaftHarness(1, TINY_LIMITS).start();
+        harness.advanceTime(RaftHarness.ELECTION_MIN_MS);
         for (int i = 0; i < 20; i++) {
-            bench.propose("c" + i);
+            harness.propose("c" + i);
         }
-        bench.turn();
-        assertThat(bench.savedTerms()).hasSizeLessThanOrEqualTo(4);
-        assertThat(bench.savedStart().index()).isGreaterThanOrEqualTo(17);
-        bench.start();
-        assertThat(bench.status().lastApplied())
+        harness.runIteration();
+        assertThat(harness.savedTerms()).hasSizeLessThanOrEqualTo(4);
+        assertThat(harness.savedLogStart().index()).isGreaterThanOrEqualTo(17);
+        harness.start();
+        assertThat(harness.status().lastApplied())
                 .as("the state holds what the log has dropped")
                 .isEqualTo(21);
     }
 
     /** The log also needs a limit in bytes, because a few large commands can fill a disk. */
     @Test
-    void S12_theLogsPrefixIsDroppedWhenItHasGrownInBytes() {
-        int most = 1_000;
-        Bench bench = new Bench(1, RaftConfig.Limits.DEFAULT.withSnapshots(1_000_000, most, 10)).start();
-        bench.pass(Bench.ELECTION_MIN_MS);
+    void S12_logIsCompactedWhenByteLimitIsExceeded() {
+        int maxLogBytes = 1_000;
+        RaftHarness harness = new RaftHarness(
+                        1, RaftConfig.Limits.DEFAULT.withSnapshotThresholds(1_000_000, maxLogBytes, 10))
+                .start();
+        harness.advanceTime(RaftHarness.ELECTION_MIN_MS);
         String command = "x".repeat(300);
         for (int i = 0; i < 20; i++) {
-            bench.propose(command);
-            bench.turn();
-            assertThat(bench.status().logBytes()).isLessThanOrEqualTo(most);
+            harness.propose(command);
+            harness.runIteration();
+            assertThat(harness.status().logBytes()).isLessThanOrEqualTo(maxLogBytes);
         }
-        assertThat(bench.savedStart().index()).isGreaterThanOrEqualTo(18);
+        assertThat(harness.savedLogStart().index()).isGreaterThanOrEqualTo(18);
     }
 
     /**
@@ -87,103 +89,111 @@ class SnapshotPaperTest {
      * this replica.
      */
     @Test
-    void S8_aLogThatBeginsBehindTheStateIsRefusedAtTheStart() {
-        Bench bench = new Bench(1, TINY).start();
-        bench.pass(Bench.ELECTION_MIN_MS);
+    void S8_startupFailsOnGapBetweenAppliedStateAndLog() {
+        RaftHarness harness = new RaftHarness(1, TINY_LIMITS).start();
+        harness.advanceTime(RaftHarness.ELECTION_MIN_MS);
         for (int i = 0; i < 20; i++) {
-            bench.propose("c" + i);
+            harness.propose("c" + i);
         }
-        bench.turn();
-        bench.machine.index = bench.savedStart().index() - 1;
-        assertThatThrownBy(bench::start).hasMessageContaining("state covers the dropped log");
-        bench.machine.index++;
-        bench.start();
-        assertThat(bench.status().lastApplied()).isEqualTo(bench.savedStart().index());
+        harness.runIteration();
+        harness.machine.index = harness.savedLogStart().index() - 1;
+        assertThatThrownBy(harness::start).hasMessageContaining("state covers the dropped log");
+        harness.machine.index++;
+        harness.start();
+        assertThat(harness.status().lastApplied())
+                .isEqualTo(harness.savedLogStart().index());
     }
 
     /** "If existing log entry has same index and term as snapshot's last included entry, retain log entries following it." (Fig. 13) */
     @Test
-    void S3_aMatchingSuffixIsKept() {
-        Bench bench = new Bench(3).log(1, 1, 2, 2).term(2, 0).start();
-        AppendEntriesReply reply = one(AppendEntriesReply.class, bench.receive(2, whole(2, 1)));
+    void S3_entriesAfterMatchingSnapshotAreRetained() {
+        RaftHarness harness =
+                new RaftHarness(3).withLog(1, 1, 2, 2).withHardState(2, 0).start();
+        AppendEntriesReply reply =
+                singleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(2, 1)));
         assertThat(reply.success()).isTrue();
-        assertThat(bench.savedTerms()).containsExactly(2L, 2L);
-        assertThat(bench.savedStart()).isEqualTo(new Store.LogStart(2, 1));
-        assertThat(bench.machine.applied).containsExactly("x", "y");
+        assertThat(harness.savedTerms()).containsExactly(2L, 2L);
+        assertThat(harness.savedLogStart()).isEqualTo(new Store.LogStart(2, 1));
+        assertThat(harness.machine.applied).containsExactly("x", "y");
     }
 
     /** If no log entry matches the snapshot's last included entry, "discard the entire log" (Raft paper, Figure 13). */
     @Test
-    void S3_anotherLogIsDropped() {
-        Bench bench = new Bench(3).log(1, 1, 1, 1).term(2, 0).start();
-        bench.receive(2, whole(2, 2));
-        assertThat(bench.savedTerms()).isEmpty();
-        assertThat(bench.status().lastLogIndex()).isEqualTo(2);
-        assertThat(bench.status().commitIndex()).isEqualTo(2);
+    void S3_logThatConflictsWithSnapshotIsDiscarded() {
+        RaftHarness harness =
+                new RaftHarness(3).withLog(1, 1, 1, 1).withHardState(2, 0).start();
+        harness.receive(2, singleChunkSnapshot(2, 2));
+        assertThat(harness.savedTerms()).isEmpty();
+        assertThat(harness.status().lastLogIndex()).isEqualTo(2);
+        assertThat(harness.status().commitIndex()).isEqualTo(2);
     }
 
     @Test
-    void S4_anOldSnapshotIsIgnoredAndAnsweredAsSuccess() {
-        Bench bench = new Bench(3).start();
-        bench.receive(2, append(3, 0, 0, entries(1, 3, 3, 3), 3));
-        assertThat(bench.machine.applied).hasSize(3);
-        AppendEntriesReply reply = one(AppendEntriesReply.class, bench.receive(2, whole(2, 3)));
+    void S4_staleSnapshotIsIgnoredButAcknowledged() {
+        RaftHarness harness = new RaftHarness(3).start();
+        harness.receive(2, appendEntries(3, 0, 0, entries(1, 3, 3, 3), 3));
+        assertThat(harness.machine.applied).hasSize(3);
+        AppendEntriesReply reply =
+                singleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(2, 3)));
         assertThat(reply.success()).isTrue();
         assertThat(reply.matchIndex()).isEqualTo(3);
-        assertThat(bench.machine.applied).as("no way back in time").hasSize(3);
+        assertThat(harness.machine.applied).as("no way back in time").hasSize(3);
     }
 
     @Test
-    void S4_theSameSnapshotTwiceIsInstalledOnce() {
-        Bench bench = new Bench(3).term(2, 0).start();
-        bench.receive(2, whole(5, 2));
-        bench.receive(2, append(3, 5, 2, entries(6, 3), 6));
-        AppendEntriesReply reply = one(AppendEntriesReply.class, bench.receive(2, whole(5, 2)));
+    void S4_duplicateSnapshotIsInstalledOnce() {
+        RaftHarness harness = new RaftHarness(3).withHardState(2, 0).start();
+        harness.receive(2, singleChunkSnapshot(5, 2));
+        harness.receive(2, appendEntries(3, 5, 2, entries(6, 3), 6));
+        AppendEntriesReply reply =
+                singleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(5, 2)));
         assertThat(reply.matchIndex()).isEqualTo(6);
-        assertThat(bench.machine.applied).containsExactly("x", "y", "6:3");
+        assertThat(harness.machine.applied).containsExactly("x", "y", "6:3");
     }
 
     @Test
-    void S5_aRestartInTheMiddleOfATransferBeginsItAgain() {
-        Bench bench = new Bench(3).term(2, 0).start();
-        InstallSnapshotReply half = one(InstallSnapshotReply.class, bench.receive(2, chunk(5, 2, 1, "x,", 0, false)));
+    void S5_transferStartsOverAfterFollowerRestart() {
+        RaftHarness harness = new RaftHarness(3).withHardState(2, 0).start();
+        InstallSnapshotReply half =
+                singleMessage(InstallSnapshotReply.class, harness.receive(2, snapshotChunk(5, 2, 1, "x,", 0, false)));
         assertThat(half.nextOffset()).isEqualTo(2);
-        bench.start();
-        InstallSnapshotReply again = one(InstallSnapshotReply.class, bench.receive(2, chunk(5, 2, 1, "y", 2, true)));
+        harness.start();
+        InstallSnapshotReply again =
+                singleMessage(InstallSnapshotReply.class, harness.receive(2, snapshotChunk(5, 2, 1, "y", 2, true)));
         assertThat(again.nextOffset()).isZero();
-        assertThat(bench.status().lastLogIndex()).isZero();
-        bench.receive(2, whole(5, 2));
-        assertThat(bench.machine.applied).containsExactly("x", "y");
+        assertThat(harness.status().lastLogIndex()).isZero();
+        harness.receive(2, singleChunkSnapshot(5, 2));
+        assertThat(harness.machine.applied).containsExactly("x", "y");
     }
 
     /** Returns a leader that has committed 20 entries and compacted most of them. Follower 3 has acknowledged none. */
-    private static Bench compactedLeader(RaftConfig.Limits limits) {
-        Bench bench = new Bench(3, limits).start().lead();
-        bench.ack(2, 1);
+    private static RaftHarness startLeaderWithCompactedLog(RaftConfig.Limits limits) {
+        RaftHarness harness = new RaftHarness(3, limits).start().electAsLeader();
+        harness.ack(2, 1);
         for (int i = 2; i <= 20; i++) {
-            bench.propose("c" + i);
-            bench.ack(2, i);
+            harness.propose("c" + i);
+            harness.ack(2, i);
         }
-        bench.turn();
-        return bench;
+        harness.runIteration();
+        return harness;
     }
 
     @Test
-    void S6_aFollowerBehindTheLogGetsTheSnapshotInChunksAndThenTheRest() {
-        Bench bench = compactedLeader(TINY);
+    void S6_laggingFollowerGetsSnapshotChunksThenRemainingEntries() {
+        RaftHarness harness = startLeaderWithCompactedLog(TINY_LIMITS);
         StringBuilder received = new StringBuilder();
-        InstallSnapshot last = lastChunk(bench);
+        InstallSnapshot last = lastSentChunk(harness);
         while (!last.done()) {
             assertThat(last.offset()).isEqualTo(received.length());
             received.append(new String(last.data(), UTF_8));
-            bench.receive(3, new InstallSnapshotReply(1, last.transferId(), received.length(), last.round(), true));
-            last = lastChunk(bench);
+            harness.receive(3, new InstallSnapshotReply(1, last.transferId(), received.length(), last.round(), true));
+            last = lastSentChunk(harness);
         }
         received.append(new String(last.data(), UTF_8));
         assertThat(received.toString()).startsWith("c2,c3").endsWith("c" + last.lastIncludedIndex());
-        bench.propose("more");
-        List<Sent> rest = bench.ack(3, last.lastIncludedIndex());
-        AppendEntries append = only(AppendEntries.class, rest).get(0);
+        harness.propose("more");
+        List<SentMessage> rest = harness.ack(3, last.lastIncludedIndex());
+        AppendEntries append = messagesOfType(AppendEntries.class, rest).get(0);
         assertThat(append.prevLogIndex()).isEqualTo(last.lastIncludedIndex());
         assertThat(append.entries()).isNotEmpty();
     }
@@ -193,30 +203,32 @@ class SnapshotPaperTest {
      * in-memory log must stay short.
      */
     @Test
-    void S6_S12_whatIsWrittenWhileASnapshotIsSentFollowsItAndIsNotInMemory() {
-        int most = 2_000;
-        Bench bench = compactedLeader(
-                RaftConfig.Limits.DEFAULT.withSnapshots(3, most, 1).withChunkBytes(1));
-        InstallSnapshot last = lastChunk(bench);
+    void S6_S12_writesDuringTransferAreSentAfterItWithoutGrowingLog() {
+        int maxLogBytes = 2_000;
+        RaftHarness harness = startLeaderWithCompactedLog(RaftConfig.Limits.DEFAULT
+                .withSnapshotThresholds(3, maxLogBytes, 1)
+                .withChunkBytes(1));
+        InstallSnapshot last = lastSentChunk(harness);
         long written = 20;
         for (long offset = 1; !last.done(); offset++) {
             for (int i = 0; i < 10; i++) {
-                bench.propose("x".repeat(300));
-                bench.ack(2, ++written);
-                assertThat(bench.status().logBytes()).isLessThanOrEqualTo(most);
+                harness.propose("x".repeat(300));
+                harness.ack(2, ++written);
+                assertThat(harness.status().logBytes()).isLessThanOrEqualTo(maxLogBytes);
             }
-            bench.receive(3, new InstallSnapshotReply(1, last.transferId(), offset, last.round(), true));
-            last = lastChunk(bench);
+            harness.receive(3, new InstallSnapshotReply(1, last.transferId(), offset, last.round(), true));
+            last = lastSentChunk(harness);
         }
-        int chunks = only(InstallSnapshot.class, bench.sent).size();
-        long has = last.lastIncludedIndex();
-        while (has < written) {
-            AppendEntries next = only(AppendEntries.class, bench.ack(3, has)).get(0);
-            assertThat(next.prevLogIndex()).isEqualTo(has);
+        int chunks = messagesOfType(InstallSnapshot.class, harness.sent).size();
+        long matchIndex = last.lastIncludedIndex();
+        while (matchIndex < written) {
+            AppendEntries next = messagesOfType(AppendEntries.class, harness.ack(3, matchIndex))
+                    .get(0);
+            assertThat(next.prevLogIndex()).isEqualTo(matchIndex);
             assertThat(next.entries()).isNotEmpty();
-            has += next.entries().size();
+            matchIndex += next.entries().size();
         }
-        assertThat(only(InstallSnapshot.class, bench.sent)).hasSize(chunks);
+        assertThat(messagesOfType(InstallSnapshot.class, harness.sent)).hasSize(chunks);
     }
 
     /**
@@ -224,18 +236,18 @@ class SnapshotPaperTest {
      * rest would accumulate in its memory.
      */
     @Test
-    void A1_aFollowerIsSentWhatFollowsItsSnapshotNoFasterThanItAppliesIt() {
+    void A1_entriesAfterSnapshotAreSentNoFasterThanFollowerAppliesThem() {
         int applyBytes = 2 * Entry.noop(1, 1).sizeBytes() + 2;
-        Bench bench = compactedLeader(
+        RaftHarness harness = startLeaderWithCompactedLog(
                 new RaftConfig.Limits(1 << 20, 64, 8 << 20, 1 << 20, 10, applyBytes, 3, 1 << 20, 1, 1 << 20));
-        InstallSnapshot whole = lastChunk(bench);
+        InstallSnapshot snapshot = lastSentChunk(harness);
         for (int i = 21; i <= 40; i++) {
-            bench.propose("x");
-            bench.ack(2, i);
+            harness.propose("x");
+            harness.ack(2, i);
         }
-        AppendEntries next = only(AppendEntries.class, bench.ack(3, whole.lastIncludedIndex()))
+        AppendEntries next = messagesOfType(AppendEntries.class, harness.ack(3, snapshot.lastIncludedIndex()))
                 .get(0);
-        assertThat(next.prevLogIndex()).isEqualTo(whole.lastIncludedIndex());
+        assertThat(next.prevLogIndex()).isEqualTo(snapshot.lastIncludedIndex());
         assertThat(next.entries()).hasSizeBetween(1, 2);
     }
 
@@ -244,16 +256,16 @@ class SnapshotPaperTest {
      * must not fill the leader's disk as well.
      */
     @Test
-    void A1_nothingMoreIsKeptForAFollowerThatTakesNoneOfIt() {
-        Bench bench = compactedLeader(TINY);
-        InstallSnapshot first = lastChunk(bench);
-        for (int i = 21; i < 21 + 100 * Bench.ELECTION_MAX_MS / Bench.HEARTBEAT_MS; i++) {
-            bench.propose("later");
-            bench.ack(2, i);
-            bench.ack(3, first.lastIncludedIndex());
-            bench.pass(Bench.HEARTBEAT_MS);
+    void A1_leaderStopsRetainingEntriesForStuckFollower() {
+        RaftHarness harness = startLeaderWithCompactedLog(TINY_LIMITS);
+        InstallSnapshot first = lastSentChunk(harness);
+        for (int i = 21; i < 21 + 100 * RaftHarness.ELECTION_MAX_MS / RaftHarness.HEARTBEAT_MS; i++) {
+            harness.propose("later");
+            harness.ack(2, i);
+            harness.ack(3, first.lastIncludedIndex());
+            harness.advanceTime(RaftHarness.HEARTBEAT_MS);
         }
-        assertThat(lastChunk(bench).lastIncludedIndex())
+        assertThat(lastSentChunk(harness).lastIncludedIndex())
                 .as("a newer snapshot instead")
                 .isGreaterThan(first.lastIncludedIndex());
     }
@@ -263,15 +275,15 @@ class SnapshotPaperTest {
      * snapshot instead.
      */
     @Test
-    void A1_whatIsKeptForAFollowerHasALimitInBytes() {
-        Bench bench = compactedLeader(RaftConfig.Limits.DEFAULT.withSnapshots(3, 100, 1));
-        InstallSnapshot first = lastChunk(bench);
+    void A1_entriesRetainedForFollowerHaveByteLimit() {
+        RaftHarness harness = startLeaderWithCompactedLog(RaftConfig.Limits.DEFAULT.withSnapshotThresholds(3, 100, 1));
+        InstallSnapshot first = lastSentChunk(harness);
         for (int i = 21; i <= 100; i++) {
-            bench.propose("x".repeat(1_000));
-            bench.ack(2, i);
+            harness.propose("x".repeat(1_000));
+            harness.ack(2, i);
         }
-        bench.ack(3, first.lastIncludedIndex());
-        assertThat(lastChunk(bench).lastIncludedIndex()).isGreaterThan(first.lastIncludedIndex());
+        harness.ack(3, first.lastIncludedIndex());
+        assertThat(lastSentChunk(harness).lastIncludedIndex()).isGreaterThan(first.lastIncludedIndex());
     }
 
     /**
@@ -279,49 +291,51 @@ class SnapshotPaperTest {
      * entries continue.
      */
     @Test
-    void S11_aTransferHoldsUpNeitherHeartbeatsNorApplies() {
-        Bench bench = compactedLeader(TINY.withChunkBytes(1));
-        InstallSnapshot last = lastChunk(bench);
+    void S11_transferDoesNotBlockHeartbeatsOrApplyingEntries() {
+        RaftHarness harness = startLeaderWithCompactedLog(TINY_LIMITS.withChunkBytes(1));
+        InstallSnapshot last = lastSentChunk(harness);
         long index = last.lastIncludedIndex();
-        String state = String.join(",", bench.machine.applied.subList(0, (int) index - 1));
+        String state = String.join(",", harness.machine.applied.subList(0, (int) index - 1));
         StringBuilder received = new StringBuilder();
-        int turns = 0;
+        int iterations = 0;
         while (!last.done()) {
             received.append(new String(last.data(), UTF_8));
-            int before = bench.sent.size();
-            bench.propose("later" + turns);
-            bench.ack(2, 21 + turns);
-            turns++;
-            assertThat(bench.machine.applied).hasSize(19 + turns);
-            bench.receive(3, new InstallSnapshotReply(1, last.transferId(), received.length(), last.round(), true));
-            List<Sent> beat = bench.pass(Bench.HEARTBEAT_MS);
-            assertThat(only(AppendEntries.class, beat)).as("to both followers").hasSize(2);
-            List<Sent> since = bench.sent.subList(before, bench.sent.size());
-            assertThat(only(InstallSnapshot.class, since))
+            int before = harness.sent.size();
+            harness.propose("later" + iterations);
+            harness.ack(2, 21 + iterations);
+            iterations++;
+            assertThat(harness.machine.applied).hasSize(19 + iterations);
+            harness.receive(3, new InstallSnapshotReply(1, last.transferId(), received.length(), last.round(), true));
+            List<SentMessage> heartbeats = harness.advanceTime(RaftHarness.HEARTBEAT_MS);
+            assertThat(messagesOfType(AppendEntries.class, heartbeats))
+                    .as("to both followers")
+                    .hasSize(2);
+            List<SentMessage> since = harness.sent.subList(before, harness.sent.size());
+            assertThat(messagesOfType(InstallSnapshot.class, since))
                     .as("chunks in a turn")
                     .hasSize(1);
-            last = lastChunk(bench);
+            last = lastSentChunk(harness);
             assertThat(last.lastIncludedIndex()).as("one view").isEqualTo(index);
         }
         received.append(new String(last.data(), UTF_8));
-        assertThat(turns).isGreaterThan(5);
+        assertThat(iterations).isGreaterThan(5);
         assertThat(received).hasToString(state);
     }
 
     @Test
-    void S6_aLostChunkIsSentAgainFromWhereTheFollowerIs() {
-        Bench bench = compactedLeader(TINY);
-        bench.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, bench.lastRound(), true, 300));
-        InstallSnapshot first = lastChunk(bench);
-        InstallSnapshot second = only(
+    void S6_lostChunkIsResentFromFollowersOffset() {
+        RaftHarness harness = startLeaderWithCompactedLog(TINY_LIMITS);
+        harness.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastRound(), true, 300));
+        InstallSnapshot first = lastSentChunk(harness);
+        InstallSnapshot second = messagesOfType(
                         InstallSnapshot.class,
-                        bench.receive(3, new InstallSnapshotReply(1, first.transferId(), 4, first.round(), true)))
+                        harness.receive(3, new InstallSnapshotReply(1, first.transferId(), 4, first.round(), true)))
                 .get(0);
-        for (int i = 0; i < 2 * Bench.ELECTION_MAX_MS / Bench.HEARTBEAT_MS; i++) {
-            bench.pass(Bench.HEARTBEAT_MS);
-            bench.ack(2, 20);
+        for (int i = 0; i < 2 * RaftHarness.ELECTION_MAX_MS / RaftHarness.HEARTBEAT_MS; i++) {
+            harness.advanceTime(RaftHarness.HEARTBEAT_MS);
+            harness.ack(2, 20);
         }
-        InstallSnapshot again = lastChunk(bench);
+        InstallSnapshot again = lastSentChunk(harness);
         assertThat(again.transferId()).isEqualTo(first.transferId());
         assertThat(again.offset()).isEqualTo(second.offset());
         assertThat(again.data()).isEqualTo(second.data());
@@ -332,48 +346,48 @@ class SnapshotPaperTest {
      * sent again.
      */
     @Test
-    void S6_aFollowerThatWasSilentForAWhileGoesOnWhereItWas() {
-        Bench bench = compactedLeader(TINY);
-        bench.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, bench.lastRound(), true, 300));
-        InstallSnapshot first = lastChunk(bench);
-        for (int i = 0; i < 5 * Bench.ELECTION_MAX_MS / Bench.HEARTBEAT_MS; i++) {
-            bench.pass(Bench.HEARTBEAT_MS);
-            bench.propose("later" + i);
-            bench.ack(2, 21 + i);
+    void S6_transferResumesAfterFollowerIsBrieflyUnresponsive() {
+        RaftHarness harness = startLeaderWithCompactedLog(TINY_LIMITS);
+        harness.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastRound(), true, 300));
+        InstallSnapshot first = lastSentChunk(harness);
+        for (int i = 0; i < 5 * RaftHarness.ELECTION_MAX_MS / RaftHarness.HEARTBEAT_MS; i++) {
+            harness.advanceTime(RaftHarness.HEARTBEAT_MS);
+            harness.propose("later" + i);
+            harness.ack(2, 21 + i);
         }
-        bench.receive(3, new InstallSnapshotReply(1, first.transferId(), 4, first.round(), true));
-        assertThat(lastChunk(bench).transferId()).isEqualTo(first.transferId());
-        assertThat(lastChunk(bench).offset()).isEqualTo(4);
+        harness.receive(3, new InstallSnapshotReply(1, first.transferId(), 4, first.round(), true));
+        assertThat(lastSentChunk(harness).transferId()).isEqualTo(first.transferId());
+        assertThat(lastSentChunk(harness).offset()).isEqualTo(4);
     }
 
     /** Each open snapshot pins memory, so when many followers need one, some of them must wait. */
     @Test
-    void A1_fewSnapshotsAreSentAtATime() {
-        Bench bench = new Bench(11, TINY).start().lead();
+    void A1_concurrentSnapshotTransfersAreLimited() {
+        RaftHarness harness = new RaftHarness(11, TINY_LIMITS).start().electAsLeader();
         for (int i = 1; i <= 20; i++) {
-            bench.propose("c" + i);
+            harness.propose("c" + i);
             for (int follower = 2; follower <= 6; follower++) {
-                bench.ack(follower, i + 1);
+                harness.ack(follower, i + 1);
             }
         }
-        assertThat(receiversOfSnapshots(bench, 6)).containsExactly(7, 8, 9, 10);
-        assertThat(receiversOfSnapshots(bench, 7)).as("the next one's turn").containsExactly(7, 8, 9, 10, 11);
+        assertThat(snapshotReceivers(harness, 6)).containsExactly(7, 8, 9, 10);
+        assertThat(snapshotReceivers(harness, 7)).as("the next one's turn").containsExactly(7, 8, 9, 10, 11);
     }
 
     /**
      * Runs several heartbeats in which followers 2 to {@code lastCaughtUp} acknowledge the whole log, and returns the
      * followers that have been sent snapshot chunks.
      */
-    private static Set<Integer> receiversOfSnapshots(Bench bench, int whole) {
+    private static Set<Integer> snapshotReceivers(RaftHarness harness, int lastCaughtUp) {
         for (int i = 0; i < 20; i++) {
             for (int follower = 2; follower <= 11; follower++) {
-                bench.ack(follower, follower <= whole ? 21 : 0);
+                harness.ack(follower, follower <= lastCaughtUp ? 21 : 0);
             }
-            bench.pass(Bench.HEARTBEAT_MS);
+            harness.advanceTime(RaftHarness.HEARTBEAT_MS);
         }
-        return bench.sent.stream()
+        return harness.sent.stream()
                 .filter(sent -> sent.message() instanceof InstallSnapshot)
-                .map(Sent::to)
+                .map(SentMessage::to)
                 .collect(Collectors.toCollection(TreeSet::new));
     }
 
@@ -382,58 +396,61 @@ class SnapshotPaperTest {
      * has a newer snapshot.
      */
     @Test
-    void S10_aTransferThatWasGivenUpIsGoneOnWithUnderAnotherNumber() {
-        Bench bench = compactedLeader(TINY);
-        bench.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, bench.lastRound(), true, 300));
-        InstallSnapshot first = lastChunk(bench);
-        for (int i = 0; i < 11 * Bench.ELECTION_MAX_MS / Bench.HEARTBEAT_MS; i++) {
-            bench.pass(Bench.HEARTBEAT_MS);
-            bench.propose("later" + i);
-            bench.ack(2, 21 + i);
+    void S10_abortedTransferRestartsWithNewTransferId() {
+        RaftHarness harness = startLeaderWithCompactedLog(TINY_LIMITS);
+        harness.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastRound(), true, 300));
+        InstallSnapshot first = lastSentChunk(harness);
+        for (int i = 0; i < 11 * RaftHarness.ELECTION_MAX_MS / RaftHarness.HEARTBEAT_MS; i++) {
+            harness.advanceTime(RaftHarness.HEARTBEAT_MS);
+            harness.propose("later" + i);
+            harness.ack(2, 21 + i);
         }
-        bench.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, bench.lastRound(), true, 300));
-        InstallSnapshot again = lastChunk(bench);
+        harness.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastRound(), true, 300));
+        InstallSnapshot again = lastSentChunk(harness);
         assertThat(again.lastIncludedIndex()).isGreaterThan(first.lastIncludedIndex());
         assertThat(again.transferId()).isGreaterThan(first.transferId());
         assertThat(again.offset()).isZero();
     }
 
-    private static InstallSnapshot lastChunk(Bench bench) {
-        List<InstallSnapshot> chunks = only(InstallSnapshot.class, bench.sent);
+    private static InstallSnapshot lastSentChunk(RaftHarness harness) {
+        List<InstallSnapshot> chunks = messagesOfType(InstallSnapshot.class, harness.sent);
         return chunks.get(chunks.size() - 1);
     }
 
     @Test
-    void S7_aFollowerThatReportsLessThanItAcknowledgedIsNotCountedForIt() {
-        Bench bench = new Bench(3).start().lead();
-        bench.ack(2, 1);
-        bench.propose("a");
-        bench.ack(2, 2);
-        assertThat(bench.status().commitIndex()).isEqualTo(2);
-        bench.pass(Bench.HEARTBEAT_MS);
-        bench.receive(2, new AppendEntriesReply(1, false, 0, 0, 0, bench.lastRound(), true, 300));
-        RaftStatus.Peer peer = bench.status().peers().get(0);
+    void S7_matchIndexIsResetWhenFollowerLosesAckedEntries() {
+        RaftHarness harness = new RaftHarness(3).start().electAsLeader();
+        harness.ack(2, 1);
+        harness.propose("a");
+        harness.ack(2, 2);
+        assertThat(harness.status().commitIndex()).isEqualTo(2);
+        harness.advanceTime(RaftHarness.HEARTBEAT_MS);
+        harness.receive(2, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastRound(), true, 300));
+        RaftStatus.Peer peer = harness.status().peers().get(0);
         assertThat(peer.matchIndex()).isZero();
-        bench.propose("b");
-        bench.ack(2, 1);
-        assertThat(bench.status().commitIndex()).as("3 is on the leader alone").isEqualTo(2);
+        harness.propose("b");
+        harness.ack(2, 1);
+        assertThat(harness.status().commitIndex())
+                .as("3 is on the leader alone")
+                .isEqualTo(2);
     }
 
     @Test
-    void S9_theTermAtTheSnapshotsIndexIsKnownAndOverlappingAppendsAreTrimmed() {
-        Bench bench = new Bench(3).term(2, 0).start();
-        bench.receive(2, whole(5, 2));
+    void S9_appendsThatOverlapSnapshotAreAcceptedAndTrimmed() {
+        RaftHarness harness = new RaftHarness(3).withHardState(2, 0).start();
+        harness.receive(2, singleChunkSnapshot(5, 2));
         for (long prev = 3; prev <= 6; prev++) {
             long prevTerm = prev <= 5 ? 2 : 3;
-            AppendEntriesReply reply = one(
-                    AppendEntriesReply.class, bench.receive(2, append(3, prev, prevTerm, entriesFrom(prev + 1, 7), 5)));
+            AppendEntriesReply reply = singleMessage(
+                    AppendEntriesReply.class,
+                    harness.receive(2, appendEntries(3, prev, prevTerm, entriesInRange(prev + 1, 7), 5)));
             assertThat(reply.success()).as("entries behind %d", prev).isTrue();
             assertThat(reply.matchIndex()).isEqualTo(7);
         }
-        assertThat(bench.savedTerms()).containsExactly(3L, 3L);
+        assertThat(harness.savedTerms()).containsExactly(3L, 3L);
     }
 
-    private static List<Entry> entriesFrom(long first, long last) {
+    private static List<Entry> entriesInRange(long first, long last) {
         long[] terms = new long[(int) (last - first + 1)];
         for (int i = 0; i < terms.length; i++) {
             terms[i] = first + i <= 5 ? 2 : 3;
@@ -442,44 +459,47 @@ class SnapshotPaperTest {
     }
 
     @Test
-    void S10_chunksOfAnotherTransferAreNotMixedIn() {
-        Bench bench = new Bench(3).term(2, 0).start();
-        bench.receive(2, chunk(5, 2, 1, "x,", 0, false));
-        InstallSnapshotReply stray = one(InstallSnapshotReply.class, bench.receive(2, chunk(9, 2, 2, "z", 2, true)));
+    void S10_chunksOfDifferentTransfersAreNotMixed() {
+        RaftHarness harness = new RaftHarness(3).withHardState(2, 0).start();
+        harness.receive(2, snapshotChunk(5, 2, 1, "x,", 0, false));
+        InstallSnapshotReply stray =
+                singleMessage(InstallSnapshotReply.class, harness.receive(2, snapshotChunk(9, 2, 2, "z", 2, true)));
         assertThat(stray.nextOffset()).isZero();
-        assertThat(bench.status().lastLogIndex()).isZero();
-        bench.receive(2, chunk(5, 2, 1, "y", 2, true));
-        assertThat(bench.machine.applied).containsExactly("x", "y");
+        assertThat(harness.status().lastLogIndex()).isZero();
+        harness.receive(2, snapshotChunk(5, 2, 1, "y", 2, true));
+        assertThat(harness.machine.applied).containsExactly("x", "y");
     }
 
     @Test
-    void D12_aTransferThatIsGivenUpHalfwayBeginsAgain() {
-        Bench bench = new Bench(3).term(2, 0).start();
-        bench.receive(2, chunk(5, 2, 1, "x,", 0, false));
-        bench.turn.dropReceived();
-        InstallSnapshotReply rest = one(InstallSnapshotReply.class, bench.receive(2, chunk(5, 2, 1, "y", 2, true)));
+    void D12_transferAbortedByFollowerRestartsFromOffsetZero() {
+        RaftHarness harness = new RaftHarness(3).withHardState(2, 0).start();
+        harness.receive(2, snapshotChunk(5, 2, 1, "x,", 0, false));
+        harness.multiRaft.abortIncomingSnapshots();
+        InstallSnapshotReply rest =
+                singleMessage(InstallSnapshotReply.class, harness.receive(2, snapshotChunk(5, 2, 1, "y", 2, true)));
         assertThat(rest.nextOffset()).isZero();
-        bench.receive(2, whole(5, 2));
-        assertThat(bench.machine.applied).containsExactly("x", "y");
+        harness.receive(2, singleChunkSnapshot(5, 2));
+        assertThat(harness.machine.applied).containsExactly("x", "y");
     }
 
     @Test
-    void S10_aWrongDigestIsNotInstalled() {
-        Bench bench = new Bench(3).term(2, 0).start();
+    void S10_snapshotWithWrongChecksumIsNotInstalled() {
+        RaftHarness harness = new RaftHarness(3).withHardState(2, 0).start();
         InstallSnapshot wrong = new InstallSnapshot(3, 2, 5, 2, 1, 0, "x,z".getBytes(UTF_8), true, 4711, 1);
-        assertThat(one(InstallSnapshotReply.class, bench.receive(2, wrong)).nextOffset())
+        assertThat(singleMessage(InstallSnapshotReply.class, harness.receive(2, wrong))
+                        .nextOffset())
                 .isZero();
-        assertThat(bench.status().lastLogIndex()).isZero();
-        bench.receive(2, whole(5, 2));
-        assertThat(bench.machine.applied).containsExactly("x", "y");
+        assertThat(harness.status().lastLogIndex()).isZero();
+        harness.receive(2, singleChunkSnapshot(5, 2));
+        assertThat(harness.machine.applied).containsExactly("x", "y");
     }
 
     @Test
-    void aSnapshotIsOnDiskBeforeItIsAcknowledged() {
-        Bench bench = new Bench(3).term(3, 0).start();
-        bench.receive(2, whole(5, 2));
-        assertThat(bench.order.get(0)).isInstanceOf(Store.Save.class);
-        assertThat(bench.order.get(1)).isInstanceOf(AppendEntriesReply.class);
+    void snapshotIsPersistedBeforeItIsAcknowledged() {
+        RaftHarness harness = new RaftHarness(3).withHardState(3, 0).start();
+        harness.receive(2, singleChunkSnapshot(5, 2));
+        assertThat(harness.events.get(0)).isInstanceOf(Store.Save.class);
+        assertThat(harness.events.get(1)).isInstanceOf(AppendEntriesReply.class);
     }
 
     /**
@@ -487,14 +507,14 @@ class SnapshotPaperTest {
      * its log afterwards.
      */
     @Test
-    void S3_aSnapshotInTheSameBatchAsEntriesDoesNotOverstateTheMatch() {
-        Bench bench = new Bench(3).term(3, 0).start();
-        bench.hold();
-        bench.receive(2, append(3, 0, 0, entries(1, 2, 2, 2, 2, 2, 3, 3), 0));
-        bench.receive(2, whole(5, 2));
-        bench.go();
-        List<AppendEntriesReply> replies = only(AppendEntriesReply.class, bench.turn());
+    void S3_snapshotBatchedWithEntriesDoesNotOverstateMatchIndex() {
+        RaftHarness harness = new RaftHarness(3).withHardState(3, 0).start();
+        harness.startBatch();
+        harness.receive(2, appendEntries(3, 0, 0, entries(1, 2, 2, 2, 2, 2, 3, 3), 0));
+        harness.receive(2, singleChunkSnapshot(5, 2));
+        harness.endBatch();
+        List<AppendEntriesReply> replies = messagesOfType(AppendEntriesReply.class, harness.runIteration());
         assertThat(replies)
-                .allMatch(reply -> reply.matchIndex() <= bench.status().lastLogIndex());
+                .allMatch(reply -> reply.matchIndex() <= harness.status().lastLogIndex());
     }
 }

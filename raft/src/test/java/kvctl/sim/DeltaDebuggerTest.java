@@ -13,17 +13,17 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that {@link DeltaDebugger} reduces a failing set to a minimal subset that still fails. */
 class DeltaDebuggerTest {
-    private static final List<Integer> FORTY =
+    private static final List<Integer> ONE_TO_FORTY =
             IntStream.rangeClosed(1, 40).boxed().toList();
 
     @Test
-    void whatIsNeededIsFoundWhereverItStands() {
+    void findsRequiredElementsAtAnyPosition() {
         for (Set<Integer> needed :
                 List.of(Set.of(1), Set.of(40), Set.of(3, 17, 38), Set.of(20, 21), Set.<Integer>of())) {
-            DeltaDebugger fewest = DeltaDebugger.of(FORTY, kept -> kept.containsAll(needed), 1_000);
-            assertThat(Set.copyOf(fewest.left())).isEqualTo(needed);
-            assertThat(fewest.isMinimal()).isTrue();
-            assertThat(fewest.tries()).isLessThan(80);
+            DeltaDebugger result = DeltaDebugger.minimize(ONE_TO_FORTY, subset -> subset.containsAll(needed), 1_000);
+            assertThat(Set.copyOf(result.remaining())).isEqualTo(needed);
+            assertThat(result.isMinimal()).isTrue();
+            assertThat(result.attempts()).isLessThan(80);
         }
     }
 
@@ -32,39 +32,40 @@ class DeltaDebuggerTest {
      * element from the result must make the failure disappear.
      */
     @Test
-    void nothingThatIsLeftCanBeLeftOutAlone() {
+    void noSingleElementCanBeRemovedFromResult() {
         SplittableRandom random = new SplittableRandom(7);
         for (int round = 0; round < 200; round++) {
-            Set<Integer> one = drawn(random);
-            Set<Integer> other = drawn(random);
+            Set<Integer> one = randomSubset(random);
+            Set<Integer> other = randomSubset(random);
             int veto = random.nextInt(60);
-            Predicate<Set<Integer>> fails = kept ->
-                    kept.containsAll(one) && !(kept.contains(veto) && kept.size() < 30) || kept.containsAll(other);
-            if (!fails.test(Set.copyOf(FORTY))) {
+            Predicate<Set<Integer>> fails =
+                    subset -> subset.containsAll(one) && !(subset.contains(veto) && subset.size() < 30)
+                            || subset.containsAll(other);
+            if (!fails.test(Set.copyOf(ONE_TO_FORTY))) {
                 continue;
             }
-            DeltaDebugger fewest = DeltaDebugger.of(FORTY, fails, 10_000);
-            assertThat(fails.test(Set.copyOf(fewest.left()))).isTrue();
-            for (int number : fewest.left()) {
-                Set<Integer> without = new HashSet<>(fewest.left());
+            DeltaDebugger result = DeltaDebugger.minimize(ONE_TO_FORTY, fails, 10_000);
+            assertThat(fails.test(Set.copyOf(result.remaining()))).isTrue();
+            for (int number : result.remaining()) {
+                Set<Integer> without = new HashSet<>(result.remaining());
                 without.remove(number);
                 assertThat(fails.test(without))
-                        .as("%s without %d", fewest, number)
+                        .as("%s without %d", result, number)
                         .isFalse();
             }
         }
     }
 
-    private static Set<Integer> drawn(SplittableRandom random) {
+    private static Set<Integer> randomSubset(SplittableRandom random) {
         return random.ints(1 + random.nextInt(5), 1, 41).boxed().collect(Collectors.toSet());
     }
 
     @Test
-    void triesHaveAnEndAndWhatIsLeftThenFailsAsWell() {
+    void stopsAtAttemptLimitWithSubsetThatStillFails() {
         Set<Integer> needed = Set.of(5, 25);
-        DeltaDebugger fewest = DeltaDebugger.of(FORTY, kept -> kept.containsAll(needed), 6);
-        assertThat(fewest.tries()).isEqualTo(6);
-        assertThat(fewest.isMinimal()).isFalse();
-        assertThat(fewest.left()).containsAll(needed).hasSizeLessThan(40);
+        DeltaDebugger result = DeltaDebugger.minimize(ONE_TO_FORTY, subset -> subset.containsAll(needed), 6);
+        assertThat(result.attempts()).isEqualTo(6);
+        assertThat(result.isMinimal()).isFalse();
+        assertThat(result.remaining()).containsAll(needed).hasSizeLessThan(40);
     }
 }

@@ -18,36 +18,36 @@ class EventQueueTest {
      * capacity, and removals are interleaved with insertions.
      */
     @Test
-    void eventsComeByTimeAndThenInTheOrderInWhichTheyWereAdded() {
+    void ordersEventsByTimeThenByInsertionOrder() {
         SplittableRandom random = new SplittableRandom(1);
         EventQueue queue = new EventQueue();
         List<Event> expected = new ArrayList<>();
-        List<Event> came = new ArrayList<>();
+        List<Event> executed = new ArrayList<>();
         List<Event> inOrder = new ArrayList<>();
         for (int number = 0; number < 20_000; number++) {
             Event event = new Event(random.nextInt(1 + number / 50), number);
             expected.add(event);
-            queue.add(event.timeUs(), () -> came.add(event));
+            queue.add(event.timeUs(), () -> executed.add(event));
             if (number % 5_000 == 4_999) {
                 expected.sort(Comparator.comparingLong(Event::timeUs).thenComparingInt(Event::number));
-                int taken = number == 19_999 ? expected.size() : expected.size() / 2;
-                for (int i = 0; i < taken; i++) {
-                    assertThat(queue.nextUs()).isEqualTo(expected.get(i).timeUs());
+                int removeCount = number == 19_999 ? expected.size() : expected.size() / 2;
+                for (int i = 0; i < removeCount; i++) {
+                    assertThat(queue.nextTimeUs()).isEqualTo(expected.get(i).timeUs());
                     queue.remove().run();
                 }
-                inOrder.addAll(expected.subList(0, taken));
-                expected.subList(0, taken).clear();
+                inOrder.addAll(expected.subList(0, removeCount));
+                expected.subList(0, removeCount).clear();
             }
         }
         assertThat(queue.isEmpty()).isTrue();
-        assertThat(came).isEqualTo(inOrder);
+        assertThat(executed).isEqualTo(inOrder);
     }
 
     @Test
-    void aRunThatIsTooLongSaysSo() {
+    void rejectsEventBeyondVirtualTimeLimit() {
         EventQueue queue = new EventQueue();
         queue.add((1L << 33) - 1, () -> {});
-        assertThat(queue.nextUs()).isEqualTo((1L << 33) - 1);
+        assertThat(queue.nextTimeUs()).isEqualTo((1L << 33) - 1);
         assertThatThrownBy(() -> queue.add(1L << 33, () -> {})).hasMessageContaining("too long");
     }
 }

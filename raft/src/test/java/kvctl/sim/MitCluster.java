@@ -30,23 +30,23 @@ final class MitCluster {
     MitCluster(long seed, int size, RaftConfig.Limits limits) {
         this.size = size;
         cluster = new SimCluster(new Simulation(seed), new SimCluster.Options(size, 1, 100, 300, 600, limits, 200));
-        random = cluster.simulation().random("scenario");
+        random = cluster.simulation().newRandom("scenario");
         connected = new TreeSet<>(cluster.nodeIds());
         cluster.startAll();
     }
 
     /** Creates a cluster that takes a snapshot about every ten entries, as in the course's snapshot tests. */
     static MitCluster withSnapshots(long seed, int size) {
-        return new MitCluster(seed, size, RaftConfig.Limits.DEFAULT.withSnapshots(10, 1_000, 2));
+        return new MitCluster(seed, size, RaftConfig.Limits.DEFAULT.withSnapshotThresholds(10, 1_000, 2));
     }
 
-    MitCluster unreliable() {
-        cluster.network().faults(LinkFaults.UNRELIABLE);
+    MitCluster withUnreliableNetwork() {
+        cluster.network().setFaults(LinkFaults.UNRELIABLE);
         return this;
     }
 
     /** Returns the id of the {@code n}-th server after {@code nodeId}, wrapping around. */
-    int next(int nodeId, int n) {
+    int nodeAfter(int nodeId, int n) {
         return (nodeId - 1 + n) % size + 1;
     }
 
@@ -54,22 +54,22 @@ final class MitCluster {
 
     void connect(int nodeId) {
         connected.add(nodeId);
-        rewire();
+        updateLinks();
     }
 
     void connectAll() {
         connected.addAll(cluster.nodeIds());
-        rewire();
+        updateLinks();
     }
 
     void disconnect(int... nodeIds) {
         for (int nodeId : nodeIds) {
             connected.remove(nodeId);
         }
-        rewire();
+        updateLinks();
     }
 
-    private void rewire() {
+    private void updateLinks() {
         for (int from : cluster.nodeIds()) {
             for (int to : cluster.nodeIds()) {
                 if (connected.contains(from) && connected.contains(to)) {
@@ -82,13 +82,13 @@ final class MitCluster {
     }
 
     void crash(int nodeId) {
-        if (cluster.node(nodeId).up()) {
+        if (cluster.node(nodeId).isUp()) {
             cluster.crash(nodeId);
         }
     }
 
     void start(int nodeId) {
-        if (!cluster.node(nodeId).up()) {
+        if (!cluster.node(nodeId).isUp()) {
             cluster.start(nodeId);
         }
     }
@@ -107,7 +107,7 @@ final class MitCluster {
         long term = -1;
         for (int nodeId : connected) {
             SimNode node = cluster.node(nodeId);
-            if (node.up() && leads(nodeId) && term(nodeId) > term) {
+            if (node.isUp() && isLeader(nodeId) && term(nodeId) > term) {
                 leader = nodeId;
                 term = term(nodeId);
             }
@@ -115,7 +115,7 @@ final class MitCluster {
         return leader;
     }
 
-    boolean leads(int nodeId) {
+    boolean isLeader(int nodeId) {
         return cluster.node(nodeId).status(SimCluster.GROUP).role() == RaftStatus.Role.LEADER;
     }
 
@@ -128,13 +128,13 @@ final class MitCluster {
      * {@code checkOneLeader} in the course.
      */
     int checkOneLeader() {
-        assertThat(cluster.until(this::followed, 5_000))
+        assertThat(cluster.runUntil(this::hasMajorityLeader, 5_000))
                 .as("one leader, %s", cluster)
                 .isTrue();
         return leader();
     }
 
-    private boolean followed() {
+    private boolean hasMajorityLeader() {
         int leader = leader();
         if (leader == 0) {
             return false;
@@ -142,7 +142,7 @@ final class MitCluster {
         int followers = 0;
         for (int nodeId : connected) {
             SimNode node = cluster.node(nodeId);
-            if (node.up()) {
+            if (node.isUp()) {
                 RaftStatus status = node.status(SimCluster.GROUP);
                 followers += status.leaderId() == leader && status.currentTerm() == term(leader) ? 1 : 0;
             }
@@ -166,25 +166,25 @@ final class MitCluster {
      * Commits a command and waits until {@code expected} servers have applied it, allowing ten seconds in total and two
      * per attempt. Corresponds to {@code one} in the course.
      */
-    long one(int expected) {
-        return one(8, expected);
+    long commitOne(int expected) {
+        return commitOne(8, expected);
     }
 
-    long one(int bytes, int expected) {
-        return cluster.agree(this::leader, bytes, expected, 10_000);
+    long commitOne(int bytes, int expected) {
+        return cluster.commitCommand(this::leader, bytes, expected, 10_000);
     }
 
     /** Commits {@code count} commands sequentially with {@link #commitOne}. */
-    void agree(int expected, int count) {
+    void commitMany(int expected, int count) {
         for (int i = 0; i < count; i++) {
-            one(expected);
+            commitOne(expected);
         }
     }
 
     /** Returns the largest size in bytes of the log and hard state on any server's disk. */
-    long logBytes() {
+    long maxRaftStateBytes() {
         return cluster.nodes().stream()
-                .mapToLong(node -> node.disk().raftBytes(SimCluster.GROUP))
+                .mapToLong(node -> node.disk().raftStateBytes(SimCluster.GROUP))
                 .max()
                 .orElse(0);
     }

@@ -16,69 +16,71 @@ class MitRaftScenariosTest {
 
     @Nested
     @DisplayName("3B log")
-    class Logs {
-        @Seeds
+    class LogReplication {
+        @ForEachSeed
         void RPCBytes(long seed) {
             MitCluster c = new MitCluster(seed, 3);
-            c.one(99, 3);
-            long before = c.cluster.network().bytes();
+            c.commitOne(99, 3);
+            long before = c.cluster.network().sentBytes();
             long sent = 0;
             for (int i = 0; i < 10; i++) {
-                c.one(5_000, 3);
+                c.commitOne(5_000, 3);
                 sent += 5_000;
             }
-            assertThat(c.cluster.network().bytes() - before).isLessThanOrEqualTo(3 * sent + 50_000);
+            assertThat(c.cluster.network().sentBytes() - before).isLessThanOrEqualTo(3 * sent + 50_000);
         }
 
-        @Seeds
+        @ForEachSeed
         void Backup(long seed) {
             MitCluster c = new MitCluster(seed, 5);
-            c.one(5);
+            c.commitOne(5);
             int first = c.checkOneLeader();
-            c.disconnect(c.next(first, 2), c.next(first, 3), c.next(first, 4));
+            c.disconnect(c.nodeAfter(first, 2), c.nodeAfter(first, 3), c.nodeAfter(first, 4));
             c.submit(first, 50);
             c.sleep(500);
-            c.disconnect(first, c.next(first, 1));
-            IntStream.rangeClosed(2, 4).forEach(n -> c.connect(c.next(first, n)));
-            c.agree(3, 50);
+            c.disconnect(first, c.nodeAfter(first, 1));
+            IntStream.rangeClosed(2, 4).forEach(n -> c.connect(c.nodeAfter(first, n)));
+            c.commitMany(3, 50);
             int second = c.checkOneLeader();
-            int other = c.next(first, 2) == second ? c.next(second, 1) : c.next(first, 2);
+            int other = c.nodeAfter(first, 2) == second ? c.nodeAfter(second, 1) : c.nodeAfter(first, 2);
             c.disconnect(other);
             c.submit(second, 50);
             c.sleep(500);
             IntStream.rangeClosed(1, 5).forEach(c::disconnect);
             c.connect(first);
-            c.connect(c.next(first, 1));
+            c.connect(c.nodeAfter(first, 1));
             c.connect(other);
-            c.agree(3, 50);
-            long beforeHealing = c.cluster.network().messages();
+            c.commitMany(3, 50);
+            long beforeHealing = c.cluster.network().sentMessages();
             long healedUs = c.cluster.simulation().nowUs();
             c.connectAll();
-            c.one(5);
-            c.cluster.awaitEqual(5_000);
+            c.commitOne(5);
+            c.cluster.awaitConvergence(5_000);
             long heartbeats = 2 * 4 * (2 + (c.cluster.simulation().nowUs() - healedUs) / 100_000);
-            assertThat(c.cluster.network().messages() - beforeHealing - heartbeats)
+            assertThat(c.cluster.network().sentMessages() - beforeHealing - heartbeats)
                     .as("R9: backing up takes messages by the number of terms, not of entries")
                     .isLessThan(60);
             assertThat(c.cluster.simulation().nowUs()).isLessThan(120_000_000);
         }
 
-        @Seeds
+        @ForEachSeed
         void Count(long seed) {
             MitCluster c = new MitCluster(seed, 3);
             int leader = c.checkOneLeader();
-            assertThat(c.cluster.network().messages()).as("messages to elect").isBetween(1L, 30L);
+            assertThat(c.cluster.network().sentMessages())
+                    .as("messages to elect")
+                    .isBetween(1L, 30L);
             c.sleep(150);
-            long before = c.cluster.network().messages();
-            List<SimCluster.Proposal> ten = c.submit(leader, 10);
-            assertThat(c.cluster.until(() -> ten.stream().allMatch(SimCluster.Proposal::done), 2_000))
+            long before = c.cluster.network().sentMessages();
+            List<SimCluster.Proposal> proposals = c.submit(leader, 10);
+            assertThat(c.cluster.runUntil(() -> proposals.stream().allMatch(SimCluster.Proposal::isApplied), 2_000))
                     .isTrue();
-            assertThat(c.cluster.network().messages() - before)
+            assertThat(c.cluster.network().sentMessages() - before)
                     .as("messages for 10 entries")
                     .isLessThanOrEqualTo(42);
-            before = c.cluster.network().messages();
+            before = c.cluster.network().sentMessages();
             c.sleep(1_000);
-            assertThat(c.cluster.network().messages() - before)
+            assertThat(c.cluster.network().sentMessages() - before)
                     .as("messages in an idle second")
                     .isLessThanOrEqualTo(60);
         }
@@ -87,24 +89,24 @@ class MitRaftScenariosTest {
     @Nested
     @DisplayName("3D snapshots")
     class Snapshots {
-        private static final long LOG_BYTES_MAX = 2_000;
+        private static final long MAX_LOG_BYTES = 2_000;
 
-        @Seeds
+        @ForEachSeed
         void SnapshotInstallUnCrash(long seed) {
-            MitCluster c = MitCluster.withSnapshots(seed, 3).unreliable();
-            c.one(3);
+            MitCluster c = MitCluster.withSnapshots(seed, 3).withUnreliableNetwork();
+            c.commitOne(3);
             int leader = c.checkOneLeader();
             for (int round = 0; round < 30; round++) {
                 boolean leaderIsVictim = round % 3 == 1;
-                int victim = leaderIsVictim ? leader : c.next(leader, 1);
-                int sender = leaderIsVictim ? c.next(leader, 1) : leader;
+                int victim = leaderIsVictim ? leader : c.nodeAfter(leader, 1);
+                int sender = leaderIsVictim ? c.nodeAfter(leader, 1) : leader;
                 c.crash(victim);
-                c.one(2);
+                c.commitOne(2);
                 c.submit(sender, 5 + c.random.nextInt(10));
-                c.one(2);
-                assertThat(c.logBytes()).as("bytes of log on disk").isLessThan(LOG_BYTES_MAX);
+                c.commitOne(2);
+                assertThat(c.maxRaftStateBytes()).as("bytes of log on disk").isLessThan(MAX_LOG_BYTES);
                 c.start(victim);
-                c.one(3);
+                c.commitOne(3);
                 leader = c.checkOneLeader();
             }
             assertThat(c.cluster.simulation().nowUs()).isLessThan(120_000_000);

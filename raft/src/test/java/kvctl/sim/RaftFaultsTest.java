@@ -17,26 +17,26 @@ import org.junit.jupiter.api.Test;
  * lost and no read is stale. {@link ConnectivityTest} covers more rows.
  */
 class RaftFaultsTest {
-    private static final int ET = 600;
-    private static final int COMMAND = 8;
+    private static final int ELECTION_TIMEOUT_MS = 600;
+    private static final int COMMAND_BYTES = 8;
 
-    private static SimCluster five(long seed) {
-        SimCluster cluster = SimCluster.started(seed, 5);
-        cluster.awaitLeader(5 * ET);
-        cluster.agree(COMMAND, 5, 5_000);
+    private static SimCluster startFiveNodeCluster(long seed) {
+        SimCluster cluster = SimCluster.createAndStart(seed, 5);
+        cluster.awaitLeader(5 * ELECTION_TIMEOUT_MS);
+        cluster.commitCommand(COMMAND_BYTES, 5, 5_000);
         return cluster;
     }
 
-    private static long term(SimCluster cluster) {
+    private static long highestTerm(SimCluster cluster) {
         return cluster.nodes().stream()
-                .filter(SimNode::up)
+                .filter(SimNode::isUp)
                 .mapToLong(node -> node.status(SimCluster.GROUP).currentTerm())
                 .max()
                 .orElse(0);
     }
 
     /** Returns the leader followed by the next {@code others} node ids, wrapping around. */
-    private static List<Integer> leaderAnd(SimCluster cluster, int others) {
+    private static List<Integer> leaderAndFollowers(SimCluster cluster, int others) {
         List<Integer> nodes = new ArrayList<>(List.of(cluster.leader()));
         while (nodes.size() <= others) {
             nodes.add(nodes.get(nodes.size() - 1) % cluster.nodeIds().size() + 1);
@@ -44,48 +44,48 @@ class RaftFaultsTest {
         return nodes;
     }
 
-    private static List<Integer> rest(SimCluster cluster, List<Integer> without) {
-        return cluster.nodeIds().stream().filter(id -> !without.contains(id)).toList();
+    private static List<Integer> nodesExcept(SimCluster cluster, List<Integer> excluded) {
+        return cluster.nodeIds().stream().filter(id -> !excluded.contains(id)).toList();
     }
 
-    private static long msUntil(SimCluster cluster, Runnable done) {
+    private static long measureVirtualMs(SimCluster cluster, Runnable action) {
         long startUs = cluster.simulation().nowUs();
-        done.run();
+        action.run();
         return (cluster.simulation().nowUs() - startUs) / 1_000;
     }
 
     // --- crashes and power cuts ---
 
-    @Seeds
-    void D2_killedServersAreDoneWithoutOrBackWithinTwoElectionTimeouts(long seed) {
-        SimCluster cluster = five(seed);
+    @ForEachSeed
+    void D2_groupRecoversFromCrashesWithinTwoElectionTimeouts(long seed) {
+        SimCluster cluster = startFiveNodeCluster(seed);
         for (int killed : new int[] {1, 2, 5, 1, 2, 5}) {
-            List<Integer> victims = leaderAnd(cluster, killed - 1);
-            cluster.propose(victims.get(0), COMMAND);
+            List<Integer> victims = leaderAndFollowers(cluster, killed - 1);
+            cluster.propose(victims.get(0), COMMAND_BYTES);
             victims.forEach(cluster::crash);
             if (killed == 5) {
                 cluster.runFor(100);
                 cluster.startAll();
             }
-            cluster.agree(COMMAND, 3, 2 * ET);
+            cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
             cluster.startAll();
-            cluster.agree(COMMAND, 5, 2 * ET);
+            cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
         }
-        cluster.awaitEqual(2 * ET);
+        cluster.awaitConvergence(2 * ELECTION_TIMEOUT_MS);
     }
 
     /**
      * On a power cut, the disk keeps an arbitrary prefix of the unsynced writes, and the in-flight write may be torn.
      */
-    @Seeds
-    void D2_powerCutsAtAnyInstantLoseNothingThatWasAcknowledged(long seed) {
-        SimCluster cluster = five(seed);
-        RandomGenerator dice = cluster.simulation().random("power");
+    @ForEachSeed
+    void D2_powerCutAtAnyTimeLosesNoAcknowledgedWrite(long seed) {
+        SimCluster cluster = startFiveNodeCluster(seed);
+        RandomGenerator random = cluster.simulation().newRandom("power");
         for (int round = 0; round < 20; round++) {
-            int leader = cluster.awaitLeader(5 * ET);
+            int leader = cluster.awaitLeader(5 * ELECTION_TIMEOUT_MS);
             for (int i = 0; i < 10; i++) {
                 cluster.propose(leader, 100);
-                cluster.simulation().runFor(dice.nextInt(400));
+                cluster.simulation().runFor(random.nextInt(400));
             }
             if (round % 2 == 0) {
                 cluster.nodeIds().forEach(cluster::crash);
@@ -93,34 +93,36 @@ class RaftFaultsTest {
             } else {
                 cluster.restart(leader);
             }
-            cluster.agree(COMMAND, 3, 2 * ET);
+            cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
         }
-        cluster.awaitEqual(5_000);
+        cluster.awaitConvergence(5_000);
     }
 
     /**
      * A single-member group has no other copy of its data, so every write must be on disk before it is acknowledged.
      */
-    @Seeds
-    void R7_aLoneMemberAnswersOnlyWhatAPowerCutLeaves(long seed) {
-        SimCluster cluster = SimCluster.started(seed, 1);
-        RandomGenerator dice = cluster.simulation().random("power");
-        cluster.node(1).disk().latency(1_000, 2_000);
-        int done = 0;
+    @ForEachSeed
+    void R7_singleMemberGroupAcknowledgesOnlyDurableWrites(long seed) {
+        SimCluster cluster = SimCluster.createAndStart(seed, 1);
+        RandomGenerator random = cluster.simulation().newRandom("power");
+        cluster.node(1).disk().setLatency(1_000, 2_000);
+        int succeeded = 0;
         for (int round = 0; round < 30; round++) {
-            cluster.awaitLeader(2 * ET);
+            cluster.awaitLeader(2 * ELECTION_TIMEOUT_MS);
             List<SimCluster.Proposal> proposals = new ArrayList<>();
             for (int i = 0; i < 5; i++) {
-                proposals.add(cluster.propose(1, COMMAND));
-                cluster.simulation().runFor(dice.nextInt(3_000));
+                proposals.add(cluster.propose(1, COMMAND_BYTES));
+                cluster.simulation().runFor(random.nextInt(3_000));
             }
-            done += (int) proposals.stream().filter(SimCluster.Proposal::done).count();
+            succeeded += (int)
+                    proposals.stream().filter(SimCluster.Proposal::isApplied).count();
             cluster.restart(1);
         }
-        cluster.awaitLeader(2 * ET);
-        cluster.agree(COMMAND, 1, ET);
-        assertThat(done).isBetween(20, 149);
-        assertThat(cluster.node(1).disk().state(SimCluster.GROUP).commands()).isGreaterThan(done);
+        cluster.awaitLeader(2 * ELECTION_TIMEOUT_MS);
+        cluster.commitCommand(COMMAND_BYTES, 1, ELECTION_TIMEOUT_MS);
+        assertThat(succeeded).isBetween(20, 149);
+        assertThat(cluster.node(1).disk().appliedState(SimCluster.GROUP).commands())
+                .isGreaterThan(succeeded);
     }
 
     // --- slow disks, pauses and clocks ---
@@ -129,32 +131,32 @@ class RaftFaultsTest {
      * With 50 times the normal disk latency, a slow follower does not delay commits, and a slow leader delays them only
      * by its own writes. Neither causes an election.
      */
-    @Seeds
-    void A11_aSlowDiskHoldsUpNobodyElse(long seed) {
-        SimCluster cluster = five(seed);
+    @ForEachSeed
+    void A11_slowDiskDoesNotDelayOtherNodes(long seed) {
+        SimCluster cluster = startFiveNodeCluster(seed);
         int leader = cluster.leader();
-        long term = term(cluster);
-        long usual = msUntil(cluster, () -> agree(cluster, 50));
-        for (int slow : leaderAnd(cluster, 2).subList(1, 3)) {
-            cluster.node(slow).disk().latency(5_000, 15_000);
+        long term = highestTerm(cluster);
+        long baselineMs = measureVirtualMs(cluster, () -> commitCommands(cluster, 50));
+        for (int slow : leaderAndFollowers(cluster, 2).subList(1, 3)) {
+            cluster.node(slow).disk().setLatency(5_000, 15_000);
         }
-        assertThat(msUntil(cluster, () -> agree(cluster, 50)))
-                .as("two slow followers, usually %d ms", usual)
-                .isLessThan(usual * 3 / 2);
-        cluster.nodes().forEach(node -> node.disk().latency(100, 300));
-        cluster.node(leader).disk().latency(5_000, 15_000);
-        assertThat(msUntil(cluster, () -> agree(cluster, 50)))
+        assertThat(measureVirtualMs(cluster, () -> commitCommands(cluster, 50)))
+                .as("two slow followers, usually %d ms", baselineMs)
+                .isLessThan(baselineMs * 3 / 2);
+        cluster.nodes().forEach(node -> node.disk().setLatency(100, 300));
+        cluster.node(leader).disk().setLatency(5_000, 15_000);
+        assertThat(measureVirtualMs(cluster, () -> commitCommands(cluster, 50)))
                 .as("a leader waits for its disk in each turn")
                 .isLessThan(50 * 4 * 20);
         assertThat(cluster.leader()).isEqualTo(leader);
-        assertThat(term(cluster)).isEqualTo(term);
-        cluster.node(leader).disk().latency(100, 300);
-        cluster.awaitEqual(5_000);
+        assertThat(highestTerm(cluster)).isEqualTo(term);
+        cluster.node(leader).disk().setLatency(100, 300);
+        cluster.awaitConvergence(5_000);
     }
 
-    private static void agree(SimCluster cluster, int times) {
+    private static void commitCommands(SimCluster cluster, int times) {
         for (int i = 0; i < times; i++) {
-            cluster.agree(COMMAND, 3, 2 * ET);
+            cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
         }
     }
 
@@ -162,100 +164,102 @@ class RaftFaultsTest {
      * Pauses the leader, a follower or all nodes, as SIGSTOP would, for half an election timeout and for 2 and 20
      * election timeouts.
      */
-    @Seeds
-    void A8_C3_C9_whoStoodStillServesNothingOldAndEverythingGoesOn(long seed) {
-        for (int who = 0; who < 3; who++) {
-            SimCluster cluster = five(seed);
-            for (int forMs : new int[] {ET / 2, 2 * ET, 20 * ET}) {
-                long term = term(cluster);
+    @ForEachSeed
+    void A8_C3_C9_pausedNodesServeNoStaleReadsAndGroupRecovers(long seed) {
+        for (int scenario = 0; scenario < 3; scenario++) {
+            SimCluster cluster = startFiveNodeCluster(seed);
+            for (int durationMs :
+                    new int[] {ELECTION_TIMEOUT_MS / 2, 2 * ELECTION_TIMEOUT_MS, 20 * ELECTION_TIMEOUT_MS}) {
+                long term = highestTerm(cluster);
                 int leader = cluster.leader();
-                List<Integer> stopped = who == 2 ? cluster.nodeIds() : List.of(who == 0 ? leader : leader % 5 + 1);
+                List<Integer> stopped =
+                        scenario == 2 ? cluster.nodeIds() : List.of(scenario == 0 ? leader : leader % 5 + 1);
                 cluster.read(leader, () -> {});
                 // Lets the read start, and some heartbeat replies arrive, before the pause.
                 cluster.simulation().runFor(300);
                 stopped.forEach(cluster::pause);
                 cluster.read(leader, () -> {});
-                cluster.propose(leader, COMMAND);
-                if (who == 0 && forMs > ET) {
-                    cluster.agree(COMMAND, 4, 2 * ET);
+                cluster.propose(leader, COMMAND_BYTES);
+                if (scenario == 0 && durationMs > ELECTION_TIMEOUT_MS) {
+                    cluster.commitCommand(COMMAND_BYTES, 4, 2 * ELECTION_TIMEOUT_MS);
                 }
-                cluster.runFor(forMs);
+                cluster.runFor(durationMs);
                 stopped.forEach(id -> cluster.read(id, () -> {}));
                 stopped.forEach(cluster::resume);
-                cluster.agree(COMMAND, 3, 2 * ET);
-                cluster.agree(COMMAND, 5, 2 * ET);
-                assertThat(term(cluster) - term).as("terms").isLessThanOrEqualTo(2);
+                cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
+                cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
+                assertThat(highestTerm(cluster) - term).as("terms").isLessThanOrEqualTo(2);
             }
-            cluster.awaitEqual(2 * ET);
+            cluster.awaitConvergence(2 * ELECTION_TIMEOUT_MS);
         }
     }
 
     /** Every node's clock has a different offset and a different rate, from half to twice the normal speed. */
-    @Seeds
-    void C8_clocksOfAnyRateAndTimeBreakNothing(long seed) {
+    @ForEachSeed
+    void C8_clockDriftAndOffsetViolateNoProperty(long seed) {
         SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.Options.of(5));
         double[] rates = {0.5, 0.75, 1, 1.5, 2};
         for (int nodeId : cluster.nodeIds()) {
-            cluster.node(nodeId).clock(rates[(nodeId + (int) seed) % 5], 3_600_000L * nodeId);
+            cluster.node(nodeId).setClock(rates[(nodeId + (int) seed) % 5], 3_600_000L * nodeId);
         }
         cluster.startAll();
-        cluster.awaitLeader(5 * ET);
+        cluster.awaitLeader(5 * ELECTION_TIMEOUT_MS);
         for (int round = 0; round < 10; round++) {
-            agree(cluster, 10);
+            commitCommands(cluster, 10);
             int leader = cluster.leader();
             cluster.read(leader, () -> {});
             if (round % 3 == 2) {
                 cluster.restart(leader);
-                cluster.awaitLeader(4 * ET);
+                cluster.awaitLeader(4 * ELECTION_TIMEOUT_MS);
             }
         }
-        cluster.awaitEqual(2 * ET);
+        cluster.awaitConvergence(2 * ELECTION_TIMEOUT_MS);
     }
 
     /**
      * A node's clock jumps ahead by an hour. A leader then steps down and a new election follows, whereas a follower
      * requests votes and is rejected.
      */
-    @Seeds
-    void C8_aClockThatJumpsAheadCostsElectionsAndNothingElse(long seed) {
-        SimCluster cluster = five(seed);
+    @ForEachSeed
+    void C8_forwardClockJumpOnlyCausesElections(long seed) {
+        SimCluster cluster = startFiveNodeCluster(seed);
         for (int round = 1; round <= 4; round++) {
             int jumping = round % 2 == 0 ? cluster.leader() : cluster.leader() % 5 + 1;
-            long term = term(cluster);
-            cluster.node(jumping).clock(1, 3_600_000L * round);
+            long term = highestTerm(cluster);
+            cluster.node(jumping).setClock(1, 3_600_000L * round);
             cluster.read(cluster.leader(), () -> {});
-            cluster.agree(COMMAND, 3, 2 * ET);
-            cluster.agree(COMMAND, 5, 2 * ET);
-            assertThat(term(cluster) - term).as("terms").isLessThanOrEqualTo(4);
+            cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
+            cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
+            assertThat(highestTerm(cluster) - term).as("terms").isLessThanOrEqualTo(4);
         }
-        cluster.awaitEqual(2 * ET);
+        cluster.awaitConvergence(2 * ELECTION_TIMEOUT_MS);
     }
 
     /**
      * Simulates a suspended machine: both the process and its clock stop, so the node cannot tell that any time has
      * passed.
      */
-    @Seeds
-    void A8_aSuspendedMachineWhoseClockStoodStillServesNothingOld(long seed) {
-        int forMs = 30_000;
+    @ForEachSeed
+    void A8_suspendedNodeWithStoppedClockServesNoStaleReads(long seed) {
+        int durationMs = 30_000;
         for (boolean all : new boolean[] {false, true}) {
-            SimCluster cluster = five(seed);
-            int old = cluster.leader();
-            long term = term(cluster);
-            List<Integer> suspended = all ? cluster.nodeIds() : List.of(old);
+            SimCluster cluster = startFiveNodeCluster(seed);
+            int oldLeader = cluster.leader();
+            long term = highestTerm(cluster);
+            List<Integer> suspended = all ? cluster.nodeIds() : List.of(oldLeader);
             suspended.forEach(cluster::pause);
             if (!all) {
-                cluster.agree(COMMAND, 4, 2 * ET);
+                cluster.commitCommand(COMMAND_BYTES, 4, 2 * ELECTION_TIMEOUT_MS);
             }
-            cluster.runFor(forMs);
-            suspended.forEach(id -> cluster.node(id).clock(1, -forMs));
-            cluster.read(old, () -> {});
-            cluster.propose(old, COMMAND);
+            cluster.runFor(durationMs);
+            suspended.forEach(id -> cluster.node(id).setClock(1, -durationMs));
+            cluster.read(oldLeader, () -> {});
+            cluster.propose(oldLeader, COMMAND_BYTES);
             suspended.forEach(cluster::resume);
-            cluster.agree(COMMAND, 3, 2 * ET);
-            cluster.agree(COMMAND, 5, 2 * ET);
-            assertThat(term(cluster) - term).as("terms").isLessThanOrEqualTo(2);
-            cluster.awaitEqual(2 * ET);
+            cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
+            cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
+            assertThat(highestTerm(cluster) - term).as("terms").isLessThanOrEqualTo(2);
+            cluster.awaitConvergence(2 * ELECTION_TIMEOUT_MS);
         }
     }
 
@@ -265,36 +269,36 @@ class RaftFaultsTest {
      * During a partition, the minority serves no reads or writes and the majority resumes within the time limit. All
      * nodes catch up after the partition heals.
      */
-    @Seeds
-    void R10_C2_aMinorityServesNothingAndTheMajorityGoesOn(long seed) {
-        for (int behindLeader : new int[] {0, 1, 2}) {
-            SimCluster cluster = five(seed);
+    @ForEachSeed
+    void R10_C2_onlyMajoritySideOfPartitionServesRequests(long seed) {
+        for (int followersWithLeader : new int[] {0, 1, 2}) {
+            SimCluster cluster = startFiveNodeCluster(seed);
             int leader = cluster.leader();
-            List<Integer> one = leaderAnd(cluster, behindLeader);
-            List<Integer> other = rest(cluster, one);
+            List<Integer> one = leaderAndFollowers(cluster, followersWithLeader);
+            List<Integer> other = nodesExcept(cluster, one);
             boolean leaderIsInMinority = one.size() < other.size();
             List<Integer> minority = leaderIsInMinority ? one : other;
             cluster.network().partition(List.of(one, other));
             boolean[] served = {false};
             List<SimCluster.Proposal> lost = new ArrayList<>();
             for (int nodeId : minority) {
-                lost.add(cluster.propose(nodeId, COMMAND));
+                lost.add(cluster.propose(nodeId, COMMAND_BYTES));
                 cluster.read(nodeId, () -> served[0] = true);
             }
             List<Integer> majority = leaderIsInMinority ? other : one;
-            cluster.agree(() -> leaderOf(cluster, majority), COMMAND, 3, 2 * ET);
-            cluster.runFor(4 * ET);
-            assertThat(lost).noneMatch(SimCluster.Proposal::done);
+            cluster.commitCommand(() -> findLeaderAmong(cluster, majority), COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
+            cluster.runFor(4 * ELECTION_TIMEOUT_MS);
+            assertThat(lost).noneMatch(SimCluster.Proposal::isApplied);
             assertThat(served[0]).isFalse();
-            assertThat(leaderOf(cluster, minority))
+            assertThat(findLeaderAmong(cluster, minority))
                     .as("n%d and %s", leader, minority)
                     .isZero();
             cluster.heal();
-            cluster.agree(COMMAND, 5, 2 * ET);
+            cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
         }
     }
 
-    private static int leaderOf(SimCluster cluster, List<Integer> nodes) {
+    private static int findLeaderAmong(SimCluster cluster, List<Integer> nodes) {
         return nodes.stream()
                 .filter(id -> cluster.node(id).status(SimCluster.GROUP).role() == RaftStatus.Role.LEADER)
                 .findFirst()
@@ -302,94 +306,94 @@ class RaftFaultsTest {
     }
 
     /** A follower that can receive but not send keeps following the leader, and the group does not need its replies. */
-    @Seeds
-    void R10_aMuteFollowerDisturbsNobody(long seed) {
-        SimCluster cluster = five(seed);
+    @ForEachSeed
+    void R10_followerThatCannotSendDoesNotDisruptGroup(long seed) {
+        SimCluster cluster = startFiveNodeCluster(seed);
         int leader = cluster.leader();
-        int mute = leader % 5 + 1;
-        cluster.nodeIds().forEach(other -> cluster.network().cut(mute, other));
-        long term = term(cluster);
+        int follower = leader % 5 + 1;
+        cluster.nodeIds().forEach(other -> cluster.network().cut(follower, other));
+        long term = highestTerm(cluster);
         cluster.runFor(60_000);
         assertThat(cluster.leader()).isEqualTo(leader);
-        assertThat(term(cluster)).isEqualTo(term);
-        cluster.agree(COMMAND, 4, 2 * ET);
+        assertThat(highestTerm(cluster)).isEqualTo(term);
+        cluster.commitCommand(COMMAND_BYTES, 4, 2 * ELECTION_TIMEOUT_MS);
         cluster.heal();
-        cluster.agree(COMMAND, 5, 2 * ET);
+        cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
     }
 
     /**
      * The nodes form a ring, S1-S2-S3-S4-S5-S1, in which every node reaches a majority but no two nodes reach the same
      * one.
      */
-    @Seeds
-    void R12_aRingOfMajoritiesHasOneLeaderAndTermsStayCalm(long seed) {
-        SimCluster cluster = five(seed);
+    @ForEachSeed
+    void R12_ringTopologyElectsOneStableLeader(long seed) {
+        SimCluster cluster = startFiveNodeCluster(seed);
         cluster.network().partition(List.of(List.of(1, 2), List.of(2, 3), List.of(3, 4), List.of(4, 5), List.of(5, 1)));
-        cluster.awaitLeader(20 * ET);
-        cluster.agree(COMMAND, 3, 2 * ET);
-        cluster.runFor(10 * ET);
-        long term = term(cluster);
+        cluster.awaitLeader(20 * ELECTION_TIMEOUT_MS);
+        cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
+        cluster.runFor(10 * ELECTION_TIMEOUT_MS);
+        long term = highestTerm(cluster);
         cluster.runFor(60_000);
-        assertThat(term(cluster) - term).as("terms in a minute").isLessThanOrEqualTo(2);
-        cluster.agree(COMMAND, 3, 2 * ET);
+        assertThat(highestTerm(cluster) - term).as("terms in a minute").isLessThanOrEqualTo(2);
+        cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
         cluster.heal();
-        cluster.agree(COMMAND, 5, 2 * ET);
+        cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
     }
 
     /**
      * One link is repeatedly cut for between a fifth of an election timeout and two election timeouts, for half a
      * minute, while a client writes continuously.
      */
-    @Seeds
-    void R10_aFlappingLinkLeavesAtLeastHalfOfTheThroughput(long seed) {
-        long sound = doneInHalfAMinute(five(seed), false);
-        long flapping = doneInHalfAMinute(five(seed), true);
-        assertThat(flapping).as("of %d", sound).isGreaterThan(sound / 2);
+    @ForEachSeed
+    void R10_flappingLinkKeepsAtLeastHalfOfThroughput(long seed) {
+        long healthy = countWritesInHalfAMinute(startFiveNodeCluster(seed), false);
+        long flapping = countWritesInHalfAMinute(startFiveNodeCluster(seed), true);
+        assertThat(flapping).as("of %d", healthy).isGreaterThan(healthy / 2);
     }
 
-    private static long doneInHalfAMinute(SimCluster cluster, boolean flaps) {
+    private static long countWritesInHalfAMinute(SimCluster cluster, boolean flaps) {
         int one = cluster.leader();
         int two = one % 5 + 1;
-        long before = cluster.checks().answers().proposals();
+        long before = cluster.checker().clientResults().successfulProposals();
         for (int i = 0; i < 50; i++) {
             if (flaps) {
                 cluster.network().cut(i % 2 == 0 ? one : two, i % 2 == 0 ? two : one);
             }
-            int forMs = ET / 5 + i % 10 * ET / 5;
-            for (int ms = 0; ms < forMs; ms += 10) {
+            int durationMs = ELECTION_TIMEOUT_MS / 5 + i % 10 * ELECTION_TIMEOUT_MS / 5;
+            for (int ms = 0; ms < durationMs; ms += 10) {
                 if (cluster.leader() != 0) {
-                    cluster.propose(cluster.leader(), COMMAND);
+                    cluster.propose(cluster.leader(), COMMAND_BYTES);
                 }
                 cluster.runFor(10);
             }
             cluster.heal();
         }
-        return cluster.checks().answers().proposals() - before;
+        return cluster.checker().clientResults().successfulProposals() - before;
     }
 
     /**
      * The network drops 30% of the messages, duplicates half of them, delivers them in any order, delays some by up to
      * two seconds, and replays old ones.
      */
-    @Seeds
-    void A5_R4_lossDuplicatesReorderingAndReplayOnlyCostTime(long seed) {
-        SimCluster cluster = five(seed);
-        cluster.network().faults(new LinkFaults(200, 3_000, 0.3, 0.5, 1, 0.1, 0.3));
+    @ForEachSeed
+    void A5_R4_groupProgressesDespiteLostDuplicatedAndReorderedMessages(long seed) {
+        SimCluster cluster = startFiveNodeCluster(seed);
+        cluster.network().setFaults(new LinkFaults(200, 3_000, 0.3, 0.5, 1, 0.1, 0.3));
         for (int second = 0; second < 30; second += 5) {
-            long before = cluster.checks().answers().proposals();
+            long before = cluster.checker().clientResults().successfulProposals();
             for (int ms = 0; ms < 5_000; ms += 25) {
                 if (cluster.leader() != 0) {
-                    cluster.propose(cluster.leader(), COMMAND);
+                    cluster.propose(cluster.leader(), COMMAND_BYTES);
                     cluster.read(cluster.leader(), () -> {});
                 }
                 cluster.runFor(25);
             }
-            assertThat(cluster.checks().answers().proposals() - before)
+            assertThat(cluster.checker().clientResults().successfulProposals() - before)
                     .as("done from second %d on: %s", second, cluster)
                     .isPositive();
         }
-        cluster.network().faults(LinkFaults.NONE);
-        cluster.awaitEqual(10 * ET);
+        cluster.network().setFaults(LinkFaults.NONE);
+        cluster.awaitConvergence(10 * ELECTION_TIMEOUT_MS);
     }
 
     // --- load ---
@@ -398,35 +402,35 @@ class RaftFaultsTest {
      * A follower that reads no messages for a minute does not make the leader's log exceed its size limit, and does not
      * slow down the other nodes.
      */
-    @Seeds
-    void A1_A2_aPeerThatReadsNothingHoldsUpNobodyAndIsBounded(long seed) {
+    @ForEachSeed
+    void A1_A2_stalledFollowerNeitherSlowsGroupNorGrowsLeaderLog(long seed) {
         int limit = 20_000;
-        RaftConfig.Limits limits = RaftConfig.Limits.DEFAULT.withSnapshots(10_000, limit, 20);
+        RaftConfig.Limits limits = RaftConfig.Limits.DEFAULT.withSnapshotThresholds(10_000, limit, 20);
         SimCluster cluster =
                 new SimCluster(new Simulation(seed), SimCluster.Options.of(3).withLimits(limits)).startAll();
-        int leader = cluster.awaitLeader(5 * ET);
-        long usual = msUntil(cluster, () -> agree(cluster, 100, 2));
+        int leader = cluster.awaitLeader(5 * ELECTION_TIMEOUT_MS);
+        long baselineMs = measureVirtualMs(cluster, () -> commitCommands(cluster, 100, 2));
         cluster.pause(leader % 3 + 1);
-        assertThat(msUntil(cluster, () -> agree(cluster, 100, 2)))
-                .as("usually %d ms", usual)
-                .isLessThan(2 * usual);
-        long sent = cluster.network().messages();
+        assertThat(measureVirtualMs(cluster, () -> commitCommands(cluster, 100, 2)))
+                .as("usually %d ms", baselineMs)
+                .isLessThan(2 * baselineMs);
+        long sent = cluster.network().sentMessages();
         for (int ms = 0; ms < 60_000; ms += 50) {
             cluster.propose(leader, 400);
             cluster.runFor(50);
             assertThat(cluster.node(leader).status(SimCluster.GROUP).logBytes()).isLessThanOrEqualTo(limit + 1_000);
         }
-        assertThat(cluster.network().messages() - sent)
+        assertThat(cluster.network().sentMessages() - sent)
                 .as("heartbeats, and one message each way for a command")
                 .isLessThan(1_200 * 3 * 3);
         cluster.resume(leader % 3 + 1);
-        cluster.agree(COMMAND, 3, 2 * ET);
-        cluster.awaitEqual(2 * ET);
+        cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
+        cluster.awaitConvergence(2 * ELECTION_TIMEOUT_MS);
     }
 
-    private static void agree(SimCluster cluster, int times, int expected) {
+    private static void commitCommands(SimCluster cluster, int times, int expected) {
         for (int i = 0; i < times; i++) {
-            cluster.agree(400, expected, 2 * ET);
+            cluster.commitCommand(400, expected, 2 * ELECTION_TIMEOUT_MS);
         }
     }
 
@@ -435,40 +439,42 @@ class RaftFaultsTest {
      * rejected immediately with a definite failure, the leader must not change, and all proposals must be accepted
      * again after the overload.
      */
-    @Seeds
-    void A1_A4_overloadIsRefusedDefinitelyAndLeavesNothingBehind(long seed) {
-        RaftConfig.Limits d = RaftConfig.Limits.DEFAULT;
+    @ForEachSeed
+    void A1_A4_excessProposalsAreRejectedAndGroupRecoversFromOverload(long seed) {
+        RaftConfig.Limits defaults = RaftConfig.Limits.DEFAULT;
         RaftConfig.Limits limits = new RaftConfig.Limits(
-                d.messageBytes(),
-                d.inflightMessages(),
-                d.inflightBytes(),
+                defaults.maxMessageBytes(),
+                defaults.maxInflightMessages(),
+                defaults.maxInflightBytes(),
                 1_000,
-                d.waitingReads(),
-                d.applyBytes(),
-                d.snapshotEntries(),
-                d.snapshotBytes(),
-                d.keptEntries(),
-                d.chunkBytes());
+                defaults.maxPendingReads(),
+                defaults.maxApplyBytes(),
+                defaults.snapshotEntries(),
+                defaults.snapshotBytes(),
+                defaults.retainedEntries(),
+                defaults.chunkBytes());
         SimCluster cluster =
                 new SimCluster(new Simulation(seed), SimCluster.Options.of(3).withLimits(limits)).startAll();
-        int leader = cluster.awaitLeader(5 * ET);
-        long term = term(cluster);
-        double capacity = offered(cluster, 6).share();
-        Offered twice = offered(cluster, (int) Math.ceil(2 * 6 * capacity));
-        Offered burst = offered(cluster, (int) Math.ceil(10 * 6 * capacity));
-        assertThat(twice.refused()).isPositive();
-        assertThat(burst.refused()).isGreaterThan(twice.refused());
-        assertThat(burst.done()).as("of %d in half a second", twice.done()).isGreaterThan(twice.done() / 2);
+        int leader = cluster.awaitLeader(5 * ELECTION_TIMEOUT_MS);
+        long term = highestTerm(cluster);
+        double capacity = offerLoad(cluster, 6).successRate();
+        LoadResult twice = offerLoad(cluster, (int) Math.ceil(2 * 6 * capacity));
+        LoadResult burst = offerLoad(cluster, (int) Math.ceil(10 * 6 * capacity));
+        assertThat(twice.rejected()).isPositive();
+        assertThat(burst.rejected()).isGreaterThan(twice.rejected());
+        assertThat(burst.succeeded())
+                .as("of %d in half a second", twice.succeeded())
+                .isGreaterThan(twice.succeeded() / 2);
         cluster.runFor(20);
-        Offered calm = offered(cluster, 1);
-        assertThat(calm.done()).isEqualTo(calm.asked());
+        LoadResult lightLoad = offerLoad(cluster, 1);
+        assertThat(lightLoad.succeeded()).isEqualTo(lightLoad.proposed());
         assertThat(cluster.leader()).isEqualTo(leader);
-        assertThat(term(cluster)).isEqualTo(term);
+        assertThat(highestTerm(cluster)).isEqualTo(term);
     }
 
-    private record Offered(int asked, int done, int refused) {
-        double share() {
-            return (double) done / asked;
+    private record LoadResult(int proposed, int succeeded, int rejected) {
+        double successRate() {
+            return (double) succeeded / proposed;
         }
     }
 
@@ -476,7 +482,7 @@ class RaftFaultsTest {
      * Proposes {@code perStep} commands of 300 bytes every 2 ms for half a second, and returns how many succeeded and
      * how many were rejected.
      */
-    private static Offered offered(SimCluster cluster, int perStep) {
+    private static LoadResult offerLoad(SimCluster cluster, int perStep) {
         List<SimCluster.Proposal> all = new ArrayList<>();
         for (int ms = 0; ms < 500; ms += 2) {
             for (int i = 0; i < perStep; i++) {
@@ -484,13 +490,16 @@ class RaftFaultsTest {
             }
             cluster.runFor(2);
         }
-        BooleanSupplier answered = () -> all.stream().allMatch(SimCluster.Proposal::answered);
-        assertThat(cluster.until(answered, ET)).as("nobody waits for ever").isTrue();
+        BooleanSupplier allCompleted = () -> all.stream().allMatch(SimCluster.Proposal::isCompleted);
+        assertThat(cluster.runUntil(allCompleted, ELECTION_TIMEOUT_MS))
+                .as("nobody waits for ever")
+                .isTrue();
         assertThat(all)
-                .filteredOn(proposal -> !proposal.done())
+                .filteredOn(proposal -> !proposal.isApplied())
                 .allMatch(proposal -> proposal.failure() == CompletionCallback.Failure.TOO_BUSY);
-        int done = (int) all.stream().filter(SimCluster.Proposal::done).count();
-        return new Offered(all.size(), done, all.size() - done);
+        int succeeded =
+                (int) all.stream().filter(SimCluster.Proposal::isApplied).count();
+        return new LoadResult(all.size(), succeeded, all.size() - succeeded);
     }
 
     /**
@@ -498,46 +507,50 @@ class RaftFaultsTest {
      * restarts.
      */
     @Test
-    void A7_manyGroupsElectInTimeAndNotAllOnOneNode() {
+    void A7_manyGroupsElectLeadersInTimeAndSpreadAcrossNodes() {
         int groups = 200;
-        SimCluster.Options options = new SimCluster.Options(3, groups, 50, 300, ET, RaftConfig.Limits.DEFAULT, 100);
+        SimCluster.Options options =
+                new SimCluster.Options(3, groups, 50, 300, ELECTION_TIMEOUT_MS, RaftConfig.Limits.DEFAULT, 100);
         SimCluster cluster = new SimCluster(new Simulation(1), options).startAll();
-        assertThat(cluster.until(() -> ledGroups(cluster, 0) == groups, 3 * ET))
-                .as("%d of %d are led", ledGroups(cluster, 0), groups)
+        assertThat(cluster.runUntil(() -> countGroupsLedBy(cluster, 0) == groups, 3 * ELECTION_TIMEOUT_MS))
+                .as("%d of %d are led", countGroupsLedBy(cluster, 0), groups)
                 .isTrue();
         for (int nodeId : cluster.nodeIds()) {
-            assertThat(ledGroups(cluster, nodeId)).as("led by S%d", nodeId).isGreaterThan(groups / 10);
+            assertThat(countGroupsLedBy(cluster, nodeId))
+                    .as("led by S%d", nodeId)
+                    .isGreaterThan(groups / 10);
         }
-        int led = ledGroups(cluster, 1);
+        int led = countGroupsLedBy(cluster, 1);
         cluster.crash(1);
-        assertThat(cluster.until(() -> ledGroups(cluster, 0) == groups, 3 * ET)).isTrue();
+        assertThat(cluster.runUntil(() -> countGroupsLedBy(cluster, 0) == groups, 3 * ELECTION_TIMEOUT_MS))
+                .isTrue();
         long[] terms = new long[groups + 1];
         for (int group = 1; group <= groups; group++) {
             terms[group] = cluster.node(2).status(group).currentTerm();
         }
         cluster.start(1);
-        assertThat(cluster.until(() -> followedBy(cluster, 1) == groups, 2 * ET))
+        assertThat(cluster.runUntil(() -> countGroupsWithKnownLeader(cluster, 1) == groups, 2 * ELECTION_TIMEOUT_MS))
                 .as("groups that S1 follows, of %d that it led %d of", groups, led)
                 .isTrue();
-        cluster.runFor(4 * ET);
+        cluster.runFor(4 * ELECTION_TIMEOUT_MS);
         for (int group = 1; group <= groups; group++) {
             assertThat(cluster.node(2).status(group).currentTerm()).isEqualTo(terms[group]);
         }
     }
 
     /** Returns the number of groups led by the given node, or by any node if {@code nodeId} is 0. */
-    private static int ledGroups(SimCluster cluster, int nodeId) {
+    private static int countGroupsLedBy(SimCluster cluster, int nodeId) {
         int led = 0;
         for (int group = 1; group <= cluster.options().groups(); group++) {
             for (SimNode node : cluster.nodes()) {
-                boolean asked = nodeId == 0 || node.nodeId() == nodeId;
-                led += asked && node.up() && node.replicas().leaderId(group) == node.nodeId() ? 1 : 0;
+                boolean matches = nodeId == 0 || node.nodeId() == nodeId;
+                led += matches && node.isUp() && node.replicas().leaderId(group) == node.nodeId() ? 1 : 0;
             }
         }
         return led;
     }
 
-    private static int followedBy(SimCluster cluster, int nodeId) {
+    private static int countGroupsWithKnownLeader(SimCluster cluster, int nodeId) {
         int followed = 0;
         for (int group = 1; group <= cluster.options().groups(); group++) {
             followed += cluster.node(nodeId).status(group).leaderId() != 0 ? 1 : 0;

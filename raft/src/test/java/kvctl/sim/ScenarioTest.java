@@ -17,26 +17,26 @@ import org.junit.jupiter.api.TestFactory;
  * committed.
  */
 class ScenarioTest {
-    private static final Path FOLDER = Path.of("src/test/resources/scenarios");
-    private static final String DASHES = "----";
+    private static final Path SCENARIO_DIR = Path.of("src/test/resources/scenarios");
+    private static final String TRACE_SEPARATOR = "----";
 
     @TestFactory
-    Stream<DynamicTest> scenariosHappenAsWritten() throws IOException {
-        try (Stream<Path> files = Files.list(FOLDER)) {
+    Stream<DynamicTest> scenarioTracesMatchGoldenFiles() throws IOException {
+        try (Stream<Path> files = Files.list(SCENARIO_DIR)) {
             List<Path> sorted = files.sorted().toList();
             assertThat(sorted).hasSizeGreaterThanOrEqualTo(5);
             return sorted.stream()
-                    .map(file -> DynamicTest.dynamicTest(file.getFileName().toString(), () -> check(file)));
+                    .map(file -> DynamicTest.dynamicTest(file.getFileName().toString(), () -> checkScenario(file)));
         }
     }
 
-    private static void check(Path file) throws IOException {
-        String written = Files.readString(file);
-        String happened = play(written.lines().toList());
+    private static void checkScenario(Path file) throws IOException {
+        String expected = Files.readString(file);
+        String actual = runScenario(expected.lines().toList());
         if (Boolean.getBoolean("kvctl.rewrite")) {
-            Files.writeString(file, happened);
+            Files.writeString(file, actual);
         } else {
-            assertThat(happened).isEqualTo(written);
+            assertThat(actual).isEqualTo(expected);
         }
     }
 
@@ -44,24 +44,24 @@ class ScenarioTest {
      * Runs a scenario and returns its text with regenerated traces. Commands, comments and blank lines are preserved.
      * The text between a line of dashes and the next blank line is replaced with the actual trace.
      */
-    private static String play(List<String> lines) {
-        Script script = new Script();
-        StringBuilder played = new StringBuilder();
+    private static String runScenario(List<String> lines) {
+        ScenarioScript script = new ScenarioScript();
+        StringBuilder output = new StringBuilder();
         List<String> commands = new ArrayList<>();
         boolean inTrace = false;
         for (String line : lines) {
             if (inTrace && !line.isBlank()) {
                 continue;
             }
-            inTrace = line.equals(DASHES);
-            played.append(line).append('\n');
+            inTrace = line.equals(TRACE_SEPARATOR);
+            output.append(line).append('\n');
             if (inTrace) {
-                played.append(script.run(commands));
+                output.append(script.run(commands));
                 commands.clear();
             } else if (!line.isBlank() && !line.startsWith("#")) {
                 commands.add(line);
             }
         }
-        return played.toString();
+        return output.toString();
     }
 }

@@ -25,19 +25,19 @@ class SimulatorSeedsTest {
      * The default number of seeds. The larger number, used when {@code kvctl.rounds} is set, finds every bug seeded by
      * {@code mutants.txt}. Some seeds are {@linkplain #shouldRunSeed skipped}.
      */
-    private static final int SEEDS = System.getProperty("kvctl.rounds") == null ? 150 : 500;
+    private static final int DEFAULT_SEED_COUNT = System.getProperty("kvctl.rounds") == null ? 150 : 500;
 
     @Tag("slow")
     @Test
-    void manySeedsKeepEveryProperty() throws Exception {
-        SeedRange asked = SeedRange.asked(System.getProperties(), SEEDS);
-        if (asked.count() == 1) {
-            Outcome outcome = SeedRun.recorded(asked.first(), NODES, 20_000);
-            System.out.println(outcome.report());
-            assertThat(outcome.broken()).isNull();
+    void manySeedsSatisfyAllProperties() throws Exception {
+        SeedRange range = SeedRange.fromProperties(System.getProperties(), DEFAULT_SEED_COUNT);
+        if (range.count() == 1) {
+            SeedResult result = SeedRun.runWithTrace(range.first(), NODES, 20_000);
+            System.out.println(result.formatReport());
+            assertThat(result.violation()).isNull();
             return;
         }
-        keepEveryProperty("simulator", asked, seed -> SeedRun.run(seed, NODES));
+        assertSeedsPass("simulator", range, seed -> SeedRun.run(seed, NODES));
     }
 
     /**
@@ -46,56 +46,58 @@ class SimulatorSeedsTest {
      */
     @Tag("slow")
     @Test
-    void manySeedsWithChangesOfMembersKeepEveryProperty() throws Exception {
-        Long alone = Long.getLong("kvctl.members");
-        if (alone != null) {
-            Outcome outcome = SeedRun.recordedChanging(alone, NODES, 20_000);
-            System.out.println(outcome.report());
-            assertThat(outcome.broken()).isNull();
+    void manySeedsWithMembershipChangesSatisfyAllProperties() throws Exception {
+        Long singleSeed = Long.getLong("kvctl.members");
+        if (singleSeed != null) {
+            SeedResult result = SeedRun.runWithMembershipChangesAndTrace(singleSeed, NODES, 20_000);
+            System.out.println(result.formatReport());
+            assertThat(result.violation()).isNull();
             return;
         }
-        SeedRange asked = SeedRange.asked(System.getProperties(), SEEDS);
-        keepEveryProperty("simulator, members change", asked, seed -> SeedRun.runChanging(seed, NODES));
+        SeedRange range = SeedRange.fromProperties(System.getProperties(), DEFAULT_SEED_COUNT);
+        assertSeedsPass("simulator, members change", range, seed -> SeedRun.runWithMembershipChanges(seed, NODES));
     }
 
     @Test
-    void M1_M8_someSeedsWithChangesOfMembersKeepEveryProperty() {
+    void M1_M8_someSeedsWithMembershipChangesSatisfyAllProperties() {
         for (long seed = 1; seed <= 20; seed++) {
-            Outcome outcome = SeedRun.runChanging(seed, 3 + (int) (seed % 3));
-            assertThat(outcome.broken()).as(outcome::report).isNull();
+            SeedResult result = SeedRun.runWithMembershipChanges(seed, 3 + (int) (seed % 3));
+            assertThat(result.violation()).as(result::formatReport).isNull();
         }
-        assertThat(SeedRun.runChanging(7, NODES).traceHash())
-                .isEqualTo(SeedRun.runChanging(7, NODES).traceHash());
+        assertThat(SeedRun.runWithMembershipChanges(7, NODES).traceHash())
+                .isEqualTo(SeedRun.runWithMembershipChanges(7, NODES).traceHash());
     }
 
     /**
      * Skips three out of four of the seeds with the highest write rate. Each takes as long as five other seeds without
      * exercising more elections or faults.
      */
-    private static boolean isWorthItsTime(long seed) {
+    private static boolean shouldRunSeed(long seed) {
         return seed % 4 == 0
-                || Swarm.draw(NODES, new Simulation(seed).random("swarm")).proposeMs() > 2;
+                || SwarmOptions.generate(NODES, new Simulation(seed).newRandom("swarm"))
+                                .proposeMs()
+                        > 2;
     }
 
-    private static void keepEveryProperty(String name, SeedRange asked, LongFunction<Outcome> run) throws Exception {
+    private static void assertSeedsPass(String name, SeedRange range, LongFunction<SeedResult> run) throws Exception {
         long startNs = System.nanoTime();
-        List<Outcome> outcomes = inParallel(asked.seeds().filter(SimulatorSeedsTest::isWorthItsTime), run);
-        System.out.println(name + ": " + Outcome.summary(outcomes, (System.nanoTime() - startNs) / 1e6));
-        assertThat(Outcome.failures(outcomes)).isEmpty();
+        List<SeedResult> results = runInParallel(range.seeds().filter(SimulatorSeedsTest::shouldRunSeed), run);
+        System.out.println(name + ": " + SeedResult.formatSummary(results, (System.nanoTime() - startNs) / 1e6));
+        assertThat(SeedResult.formatFailures(results)).isEmpty();
     }
 
     @Test
-    void theSameSeedIsTheSameRun() {
+    void sameSeedProducesSameTrace() {
         for (long seed = 5_000; seed < 5_010; seed++) {
-            Outcome once = SeedRun.run(seed, NODES);
-            Outcome again = SeedRun.recorded(seed, NODES, 10);
-            assertThat(again.traceHash()).as("trace of seed %d", seed).isEqualTo(once.traceHash());
-            assertThat(again.events()).isEqualTo(once.events());
+            SeedResult first = SeedRun.run(seed, NODES);
+            SeedResult second = SeedRun.runWithTrace(seed, NODES, 10);
+            assertThat(second.traceHash()).as("trace of seed %d", seed).isEqualTo(first.traceHash());
+            assertThat(second.events()).isEqualTo(first.events());
         }
     }
 
     @Test
-    void anotherSeedIsAnotherRun() {
+    void differentSeedsProduceDifferentTraces() {
         assertThat(LongStream.range(6_000, 6_005)
                         .map(seed -> SeedRun.run(seed, NODES).traceHash())
                         .distinct())
@@ -103,26 +105,26 @@ class SimulatorSeedsTest {
     }
 
     @Test
-    void threeAndSevenNodesKeepEveryProperty() {
+    void threeAndSevenNodeGroupsSatisfyAllProperties() {
         for (long seed = 1; seed <= 15; seed++) {
-            Outcome three = SeedRun.run(seed, 3);
-            assertThat(three.broken()).as(three::report).isNull();
-            Outcome seven = SeedRun.run(seed, 7);
-            assertThat(seven.broken()).as(seven::report).isNull();
+            SeedResult three = SeedRun.run(seed, 3);
+            assertThat(three.violation()).as(three::formatReport).isNull();
+            SeedResult seven = SeedRun.run(seed, 7);
+            assertThat(seven.violation()).as(seven::formatReport).isNull();
         }
     }
 
     /** Runs seeds on a thread pool. The threads share no state, because each seed has its own simulation. */
-    private static List<Outcome> inParallel(LongStream seeds, LongFunction<Outcome> run) throws Exception {
+    private static List<SeedResult> runInParallel(LongStream seeds, LongFunction<SeedResult> run) throws Exception {
         ExecutorService threads = Executors.newFixedThreadPool(THREADS);
         try {
-            List<Callable<Outcome>> runs = seeds.mapToObj(seed -> (Callable<Outcome>) () -> run.apply(seed))
+            List<Callable<SeedResult>> runs = seeds.mapToObj(seed -> (Callable<SeedResult>) () -> run.apply(seed))
                     .toList();
-            List<Outcome> outcomes = new ArrayList<>();
-            for (Future<Outcome> outcome : threads.invokeAll(runs)) {
-                outcomes.add(outcome.get());
+            List<SeedResult> results = new ArrayList<>();
+            for (Future<SeedResult> result : threads.invokeAll(runs)) {
+                results.add(result.get());
             }
-            return outcomes;
+            return results;
         } finally {
             threads.shutdownNow();
         }

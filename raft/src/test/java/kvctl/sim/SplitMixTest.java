@@ -15,21 +15,21 @@ final class SplitMixTest {
      * The sequences must match because the seeds cited in tests and documentation were found with the JDK's generator.
      */
     @Test
-    void itDrawsWhatSplittableRandomDraws() {
+    void generatesSameSequenceAsSplittableRandom() {
         Random cases = new Random(1);
         for (int seed = 0; seed < 2000; seed++) {
             int small = 1 + cases.nextInt(Integer.MAX_VALUE >> cases.nextInt(31));
             long large = 1 + cases.nextLong(Long.MAX_VALUE >> cases.nextInt(63));
-            Function<RandomGenerator, List<Object>> draws = dice -> List.of(
-                    dice.nextInt(),
-                    dice.nextLong(),
-                    dice.nextInt(small),
-                    dice.nextLong(large),
-                    dice.nextInt(-7, small - 7),
-                    dice.nextLong(-7, large - 7),
-                    dice.nextBoolean(),
-                    dice.nextDouble());
-            assertThat(draws.apply(new SplitMix(seed))).isEqualTo(draws.apply(new SplittableRandom(seed)));
+            Function<RandomGenerator, List<Object>> sample = rng -> List.of(
+                    rng.nextInt(),
+                    rng.nextLong(),
+                    rng.nextInt(small),
+                    rng.nextLong(large),
+                    rng.nextInt(-7, small - 7),
+                    rng.nextLong(-7, large - 7),
+                    rng.nextBoolean(),
+                    rng.nextDouble());
+            assertThat(sample.apply(new SplitMix(seed))).isEqualTo(sample.apply(new SplittableRandom(seed)));
         }
     }
 }

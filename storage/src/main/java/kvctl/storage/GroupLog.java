@@ -28,7 +28,7 @@ final class GroupLog {
     /** The runs of log entries, keyed by the index of their first entry. */
     private final TreeMap<Long, Run> runs = new TreeMap<>();
 
-    private LogStart start = LogStart.BEGINNING;
+    private LogStart start = LogStart.INITIAL;
     private long lastIndex;
 
     /** The entries replayed from the write-ahead log, buffered until they are handed to Raft. Null afterwards. */

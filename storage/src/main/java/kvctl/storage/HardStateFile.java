@@ -38,7 +38,7 @@ final class HardStateFile {
      * The latest hard state of one replica, with its recovery flag and replica id.
      *
      * @param recovering true if entries that the replica acknowledged may be missing from storage
-     * @param replicaId the replica id; see {@link kvctl.raft.Store.Restored}
+     * @param replicaId the replica id; see {@link kvctl.raft.Store.RestoredState}
      */
     record Promise(HardState hardState, boolean forgetful, long replica) {}
 
@@ -137,7 +137,7 @@ final class HardStateFile {
     static boolean newer(HardState a, HardState b) {
         return a.currentTerm() > b.currentTerm()
                 || (a.currentTerm() == b.currentTerm()
-                        && a.votedFor() != HardState.NOBODY
+                        && a.votedFor() != HardState.NO_NODE
                         && a.votedFor() != b.votedFor());
     }
 

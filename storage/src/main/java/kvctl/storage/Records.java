@@ -52,7 +52,7 @@ final class Records {
         if (value.length < LOG_HEADER || (int) INT.get(value, 0) != crc(index, value, 4)) {
             return null;
         }
-        Entry.Kind kind = Entry.Kind.of(value[4]);
+        Entry.Kind kind = Entry.Kind.fromCode(value[4]);
         return new Entry(index, (long) LONG.get(value, 5), kind, Arrays.copyOfRange(value, LOG_HEADER, value.length));
     }
 

@@ -63,7 +63,7 @@ final class Recovery implements Journal.Reader {
 
     @Override
     public void forget(int groupId) {
-        log(groupId).restart(LogStart.BEGINNING);
+        log(groupId).restart(LogStart.INITIAL);
         groups.apply(groupId).committed = 0;
         promises.remove(groupId);
     }
@@ -71,7 +71,7 @@ final class Recovery implements Journal.Reader {
     /** Discards the logs replayed so far, because the missing records may have replaced their entries. */
     @Override
     public void damage() {
-        all.forEach(groupId -> log(groupId).restart(LogStart.BEGINNING));
+        all.forEach(groupId -> log(groupId).restart(LogStart.INITIAL));
     }
 
     // ---- reconciliation

@@ -8,7 +8,7 @@ import kvctl.raft.StateMachine;
  * to the staged tables until {@link #install}, so a crash leaves the old state intact, and the next startup deletes
  * them (HAZARDS S5).
  */
-final class SnapshotSink implements StateMachine.Sink, SnapshotChunk.Reader {
+final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.Reader {
     private final Storage storage;
     private final Group group;
     private final long index;
@@ -43,7 +43,7 @@ final class SnapshotSink implements StateMachine.Sink, SnapshotChunk.Reader {
         }
         if (chunk.length > 0) {
             SnapshotChunk.verify(chunks, chunk);
-            storage.apply(() -> {
+            storage.applyAtomically(() -> {
                 long before = received;
                 SnapshotChunk.read(chunks, chunk, this);
                 // Delete more garbage rows than were received, or the remains of repeatedly restarted transfers would

@@ -7,7 +7,7 @@ import kvctl.raft.Entry;
 import kvctl.raft.StateMachine;
 
 /** Streams a point-in-time view of a group's tables as a snapshot, in the format of {@link SnapshotChunk}. */
-final class SnapshotSource implements StateMachine.Source {
+final class SnapshotSource implements StateMachine.SnapshotSource {
     private static final byte[] FIRST = new byte[0];
 
     private final Storage storage;
@@ -112,16 +112,16 @@ final class SnapshotSource implements StateMachine.Source {
     }
 
     @Override
-    public void keep(List<Entry> entries) {
+    public void retainEntries(List<Entry> entries) {
         if (!expired) {
             keeps = true;
-            storage.apply(() -> entries.forEach(
+            storage.applyAtomically(() -> entries.forEach(
                     entry -> storage.state().put(behind, Records.indexKey(entry.index()), records.log(entry))));
         }
     }
 
     @Override
-    public List<Entry> kept(long from, long maxBytes) {
+    public List<Entry> readRetainedEntries(long from, long maxBytes) {
         idleSinceMs = -1;
         List<Entry> found = new ArrayList<>();
         long[] bytes = {0};

@@ -21,7 +21,7 @@ import kvctl.raft.Store;
  * on disk or in memory, and the code above the storage engine is the same in both cases.
  *
  * <p>Only one thread may use an instance. Data passed to {@link #save} is durable when the call returns. Changes made
- * by {@link #apply} can be lost in a crash and are then restored from the log. The first failure is fatal: every later
+ * by {@link #applyAtomically} can be lost in a crash and are then restored from the log. The first failure is fatal: every later
  * call throws {@link StorageException}, and nothing is retried (HAZARDS D8). A pending interrupt of the calling thread
  * is preserved, and neither aborts nor corrupts a save (D3).
  */
@@ -234,16 +234,16 @@ public final class Storage implements Store {
     // ---- restoring groups at startup
 
     @Override
-    public Restored restore(int groupId) {
+    public RestoredState restore(int groupId) {
         check();
         HardStateFile.Promise promise = fence.promise(groupId);
         HardState hardState = promise == null ? HardState.INITIAL : promise.hardState();
         Group group = groups.get(groupId);
         long replica = fence.replica(groupId);
         if (group == null || logs == null) {
-            return new Restored(hardState, LogStart.BEGINNING, List.of(), isForgetful(groupId), replica, 0);
+            return new RestoredState(hardState, LogStart.INITIAL, List.of(), isForgetful(groupId), replica, 0);
         }
-        return new Restored(
+        return new RestoredState(
                 hardState, group.log.start(), logs.entries(group), isForgetful(groupId), replica, group.committed);
     }
 
@@ -288,12 +288,12 @@ public final class Storage implements Store {
      * after them.
      */
     private void install(List<Save> saves) {
-        if (saves.stream().anyMatch(save -> save.install() != null)) {
+        if (saves.stream().anyMatch(save -> save.snapshot() != null)) {
             inTransaction = true;
             inSave = true;
             saves.stream()
-                    .filter(save -> save.install() != null)
-                    .forEach(save -> save.install().install());
+                    .filter(save -> save.snapshot() != null)
+                    .forEach(save -> save.snapshot().install());
             inSave = false;
             inTransaction = false;
             state.sync();
@@ -316,7 +316,7 @@ public final class Storage implements Store {
     }
 
     @Override
-    public void apply(Runnable effects) {
+    public void applyAtomically(Runnable effects) {
         check();
         Invariant.check(!inTransaction, "apply inside a transaction");
         write(() -> {
@@ -376,12 +376,12 @@ public final class Storage implements Store {
 
     /** Stores the group's membership in a table next to the state machine's tables, so that snapshots include it. */
     @Override
-    public void members(int groupId, Members members) {
+    public void saveMembers(int groupId, Members members) {
         group(groupId).tables.table(MEMBERS).put(IDENTITY_KEY, records.bytes(members.toBytes()));
     }
 
     @Override
-    public Members members(int groupId) {
+    public Members loadMembers(int groupId) {
         byte[] row = tables(groupId).table(MEMBERS).get(IDENTITY_KEY);
         if (row == null) {
             return null;
@@ -419,7 +419,7 @@ public final class Storage implements Store {
         }
     }
 
-    StateMachine.Source openSnapshot(Group group) {
+    StateMachine.SnapshotSource openSnapshot(Group group) {
         check();
         Invariant.check(!inTransaction, "a snapshot is opened outside transactions");
         try {
@@ -443,7 +443,7 @@ public final class Storage implements Store {
         }
     }
 
-    StateMachine.Sink receiveSnapshot(Group group, long index, long term) {
+    StateMachine.SnapshotSink receiveSnapshot(Group group, long index, long term) {
         check();
         return new SnapshotSink(this, group, nextGeneration++, index, term);
     }
@@ -464,7 +464,7 @@ public final class Storage implements Store {
         saveApplied(group, index, term);
     }
 
-    /** Schedules a table for incremental deletion. Each {@link #apply} deletes some of its rows. */
+    /** Schedules a table for incremental deletion. Each {@link #applyAtomically} deletes some of its rows. */
     void discard(String table) {
         garbage.add(table);
     }
@@ -483,7 +483,7 @@ public final class Storage implements Store {
         sources.removeIf(source -> source.expire(nowMs, config.snapshotMaxMs()));
         try {
             if (!garbage.isEmpty()) {
-                apply(() -> {});
+                applyAtomically(() -> {});
             }
             state.maintain();
             if (logs != null) {
@@ -502,7 +502,7 @@ public final class Storage implements Store {
     }
 
     @Override
-    public void recovered(int groupId) {
+    public void markRecovered(int groupId) {
         check();
         if (isForgetful(groupId)) {
             fence.promise(groupId, fence.promise(groupId).hardState(), false);

@@ -6,7 +6,7 @@ import kvctl.raft.StateMachine;
 
 /**
  * The tables of one group's state machine, together with the index of the last entry applied to them. Inside
- * {@link Storage#apply} and {@link Storage#save}, reads see the writes of the current transaction. Outside, reads see
+ * {@link Storage#applyAtomically} and {@link Storage#save}, reads see the writes of the current transaction. Outside, reads see
  * the last commit and writes are not allowed. Only the storage's owning thread may use this class, and neither side may
  * modify an array after passing or receiving it.
  */
@@ -57,7 +57,7 @@ public final class Tables {
      * Opens a snapshot of all tables as of the last commit, for sending to another replica. Must be called outside a
      * transaction, and the caller must close the snapshot.
      */
-    public StateMachine.Source openSnapshot() {
+    public StateMachine.SnapshotSource openSnapshot() {
         return storage.openSnapshot(group);
     }
 
@@ -70,7 +70,7 @@ public final class Tables {
     }
 
     /** Starts receiving a snapshot. The current tables are unchanged until the snapshot is installed. */
-    public StateMachine.Sink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
+    public StateMachine.SnapshotSink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
         return storage.receiveSnapshot(group, lastIncludedIndex, lastIncludedTerm);
     }
 
@@ -116,7 +116,7 @@ public final class Tables {
         /**
          * Inserts or replaces a row.
          *
-         * @throws IllegalStateException if called outside {@link Storage#apply}
+         * @throws IllegalStateException if called outside {@link Storage#applyAtomically}
          */
         public void put(byte[] key, byte[] value) {
             storage.writing(group);
@@ -131,7 +131,7 @@ public final class Tables {
          * Deletes a row.
          *
          * @return false if the row did not exist
-         * @throws IllegalStateException if called outside {@link Storage#apply}
+         * @throws IllegalStateException if called outside {@link Storage#applyAtomically}
          */
         public boolean delete(byte[] key) {
             storage.writing(group);

@@ -24,7 +24,7 @@ final class Child {
             long applied = index;
             storage.save(List.of(new Save(1, null, null, StorageContract.entries(index, index, 1), null)));
             System.out.println(index);
-            storage.apply(() -> {
+            storage.applyAtomically(() -> {
                 storage.tables(1).table("rows").put(StorageContract.bytes("last"), Records.indexKey(applied));
                 storage.tables(1).applied(applied, 1);
             });

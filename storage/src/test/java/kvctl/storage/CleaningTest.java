@@ -36,7 +36,7 @@ class CleaningTest extends DiskFixture {
     private void write(int from, int to, boolean delete) {
         for (int first = from; first < to; first += 100) {
             int batch = first;
-            storage.apply(() -> {
+            storage.applyAtomically(() -> {
                 Tables.Table rows = storage.tables(1).table("rows");
                 for (int i = batch; i < batch + 100; i++) {
                     if (delete) {

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 import kvctl.raft.Entry;
 import kvctl.raft.HardState;
 import kvctl.raft.Store.LogStart;
-import kvctl.raft.Store.Restored;
+import kvctl.raft.Store.RestoredState;
 import kvctl.raft.Store.Save;
 import org.junit.jupiter.api.Test;
 
@@ -56,24 +56,24 @@ class DiskDamageTest extends DiskFixture {
                 file.write(new byte[bytes]);
             }
             Storage again = open(copy);
-            Restored restored = again.restore(1);
-            assertThat(restored.forgetful()).isTrue();
-            assertThat(again.restore(2).forgetful()).isTrue();
+            RestoredState restored = again.restore(1);
+            assertThat(restored.recovering()).isTrue();
+            assertThat(again.restore(2).recovering()).isTrue();
             assertThat(restored.hardState()).isEqualTo(new HardState(30, 2));
             assertThat(again.restore(2).hardState()).isEqualTo(new HardState(9, 3));
             assertThat(log(restored))
                     .isEqualTo(log(entries(1, restored.entries().size(), 1)));
             again.close();
             again = open(copy);
-            assertThat(again.restore(1).forgetful())
+            assertThat(again.restore(1).recovering())
                     .as("until it has caught up")
                     .isTrue();
-            again.recovered(1);
+            again.markRecovered(1);
             again.save(List.of());
             again.close();
             again = open(copy);
-            assertThat(again.restore(1).forgetful()).isFalse();
-            assertThat(again.restore(2).forgetful()).isTrue();
+            assertThat(again.restore(1).recovering()).isFalse();
+            assertThat(again.restore(2).recovering()).isTrue();
             again.close();
         }
     }
@@ -85,7 +85,7 @@ class DiskDamageTest extends DiskFixture {
             file.setLength(1_000);
         }
         Storage again = open(dir);
-        assertThat(again.restore(1).forgetful()).isTrue();
+        assertThat(again.restore(1).recovering()).isTrue();
         assertThat(again.restore(1).hardState()).isEqualTo(new HardState(30, 2));
         again.save(append(1, List.of(Entry.command(again.restore(1).entries().size() + 1, 31, new byte[1 << 20]))));
     }
@@ -108,8 +108,8 @@ class DiskDamageTest extends DiskFixture {
                 Files.delete(copy.resolve("mark"));
             }
             Storage again = open(copy);
-            Restored restored = again.restore(1);
-            assertThat(restored.forgetful()).as("byte " + at).isTrue();
+            RestoredState restored = again.restore(1);
+            assertThat(restored.recovering()).as("byte " + at).isTrue();
             assertThat(restored.hardState()).as("byte " + at).isEqualTo(new HardState(30, 2));
             again.close();
         }
@@ -128,7 +128,7 @@ class DiskDamageTest extends DiskFixture {
                 .isInstanceOf(StorageException.class);
         for (int start = 0; start < 2; start++) {
             Storage again = open(dir);
-            assertThat(again.restore(1).forgetful()).isTrue();
+            assertThat(again.restore(1).recovering()).isTrue();
             again.close();
         }
     }
@@ -142,8 +142,8 @@ class DiskDamageTest extends DiskFixture {
         storage.close();
         Files.copy(dir.resolve("promises"), old.resolve("promises"), StandardCopyOption.REPLACE_EXISTING);
         Files.delete(old.resolve("mark"));
-        Restored restored = open(old).restore(1);
-        assertThat(restored.forgetful()).as("by the fence alone").isTrue();
+        RestoredState restored = open(old).restore(1);
+        assertThat(restored.recovering()).as("by the fence alone").isTrue();
         assertThat(restored.hardState()).as("the vote is remembered").isEqualTo(new HardState(2, 3));
         assertThat(restored.entries()).hasSize(10);
     }
@@ -156,7 +156,7 @@ class DiskDamageTest extends DiskFixture {
         storage.save(append(1, entries(11, 12, 1)));
         storage.close();
         Files.copy(dir.resolve("mark"), old.resolve("mark"), StandardCopyOption.REPLACE_EXISTING);
-        assertThat(open(old).restore(1).forgetful()).isTrue();
+        assertThat(open(old).restore(1).recovering()).isTrue();
     }
 
     private static void delete(Path folder) throws IOException {
@@ -178,12 +178,14 @@ class DiskDamageTest extends DiskFixture {
         Path copy = killed();
         delete(copy.resolve("journal"));
         Storage again = open(copy);
-        assertThat(again.restore(1)).isEqualTo(new Restored(new HardState(2, 3), new LogStart(7, 2), List.of(), true));
+        assertThat(again.restore(1))
+                .isEqualTo(new RestoredState(new HardState(2, 3), new LogStart(7, 2), List.of(), true));
         again.close();
         delete(copy.resolve("journal"));
         delete(copy.resolve("env"));
         again = open(copy);
-        assertThat(again.restore(1)).isEqualTo(new Restored(new HardState(2, 3), LogStart.BEGINNING, List.of(), true));
+        assertThat(again.restore(1))
+                .isEqualTo(new RestoredState(new HardState(2, 3), LogStart.INITIAL, List.of(), true));
         assertThat(again.incarnation()).isEqualTo(incarnation);
     }
 
@@ -195,8 +197,8 @@ class DiskDamageTest extends DiskFixture {
         apply(storage, 1, 7, 2);
         storage.close();
         delete(dir.resolve("env"));
-        Restored restored = open(dir).restore(1);
-        assertThat(restored.forgetful()).isFalse();
+        RestoredState restored = open(dir).restore(1);
+        assertThat(restored.recovering()).isFalse();
         assertThat(log(restored)).isEqualTo(log(entries(1, 10, 2)));
     }
 
@@ -215,10 +217,10 @@ class DiskDamageTest extends DiskFixture {
         fill(ENTRIES);
         Storage whole = open(dir);
         assertThat(whole.restore(2))
-                .isEqualTo(new Restored(new HardState(4, 1), new LogStart(60, 4), List.of(), false, 0, 60));
+                .isEqualTo(new RestoredState(new HardState(4, 1), new LogStart(60, 4), List.of(), false, 0, 60));
         whole.close();
         delete(dir.resolve("env"));
-        assertThat(open(dir).restore(2).forgetful()).isTrue();
+        assertThat(open(dir).restore(2).recovering()).isTrue();
     }
 
     @Test
@@ -226,14 +228,14 @@ class DiskDamageTest extends DiskFixture {
         write();
         flip(journal(dir), journalEnd(journal(dir)) / 2);
         Storage storage = open(dir);
-        assertThat(storage.restore(1).forgetful()).isTrue();
-        storage.recovered(1);
-        storage.recovered(2);
+        assertThat(storage.restore(1).recovering()).isTrue();
+        storage.markRecovered(1);
+        storage.markRecovered(2);
         storage.save(append(1, entries(1, 9, 31)));
         storage.close();
         Storage again = open(dir);
-        assertThat(again.restore(1).forgetful()).isFalse();
-        assertThat(again.restore(2).forgetful()).isFalse();
+        assertThat(again.restore(1).recovering()).isFalse();
+        assertThat(again.restore(2).recovering()).isFalse();
         assertThat(log(again.restore(1))).isEqualTo(log(entries(1, 9, 31)));
     }
 
@@ -248,7 +250,7 @@ class DiskDamageTest extends DiskFixture {
         for (int pass = 0; pass < 2; pass++) {
             Storage again = open(dir);
             assertThat(again.restore(1).hardState()).isEqualTo(new HardState(2, 3));
-            assertThat(again.restore(1).forgetful()).isFalse();
+            assertThat(again.restore(1).recovering()).isFalse();
             again.close();
         }
     }
@@ -262,9 +264,9 @@ class DiskDamageTest extends DiskFixture {
             storage.save(promise(1, 2, 3));
             storage.close();
             flip(at.resolve("promises"), (long) slot * FileMetadataStore.SLOT_BYTES + 20);
-            Restored restored = open(at).restore(1);
+            RestoredState restored = open(at).restore(1);
             assertThat(restored.hardState()).isEqualTo(new HardState(2, 3));
-            assertThat(restored.forgetful()).isFalse();
+            assertThat(restored.recovering()).isFalse();
         }
     }
 
@@ -309,7 +311,7 @@ class DiskDamageTest extends DiskFixture {
                 .hasMessageContaining(dir.resolve("journal") + " is damaged; start the node again");
         storage.close();
         try (Storage again = Storage.open(dir, StorageContract.DELHI, small)) {
-            assertThat(again.restore(1).forgetful()).isTrue();
+            assertThat(again.restore(1).recovering()).isTrue();
         }
     }
 
@@ -357,7 +359,7 @@ class DiskDamageTest extends DiskFixture {
             storage.save(append(1, List.of(Entry.command(index, 4, new byte[1 << 20]))));
             if (index < first + ENTRIES - 1) {
                 long applied = index;
-                storage.apply(() -> {
+                storage.applyAtomically(() -> {
                     for (int i = 0; i < ROWS / ENTRIES; i++) {
                         storage.tables(1).table("rows").put(bytes("key" + applied + "." + i), new byte[1000]);
                     }
@@ -383,8 +385,8 @@ class DiskDamageTest extends DiskFixture {
                 .hasMessageNotContaining("\n");
         opened.forEach(Storage::close);
         Files.move(dir.resolve("env"), temp.resolve("damaged"));
-        Restored restored = open(dir).restore(1);
-        assertThat(restored.forgetful()).isTrue();
+        RestoredState restored = open(dir).restore(1);
+        assertThat(restored.recovering()).isTrue();
         assertThat(restored.entries()).as("it lacks those before").isEmpty();
         assertThat(restored.hardState()).isEqualTo(new HardState(4, 1));
     }
@@ -393,7 +395,7 @@ class DiskDamageTest extends DiskFixture {
     void D5_damagedTableIsNeverServed() throws IOException {
         Storage storage = open(dir);
         storage.save(append(1, entries(1, 1, 3)));
-        storage.apply(() -> {
+        storage.applyAtomically(() -> {
             for (int i = 0; i < 100_000; i++) {
                 storage.tables(1).table("rows").put(bytes("key" + i), new byte[100]);
             }
@@ -415,7 +417,7 @@ class DiskDamageTest extends DiskFixture {
                 .as("it does not serve again until it is read once more")
                 .hasMessageContaining(first + " is damaged near byte " + (3 << 20));
         flip(first, 3 << 20);
-        assertThat(open(dir).restore(1).forgetful()).isFalse();
+        assertThat(open(dir).restore(1).recovering()).isFalse();
     }
 
     /**
@@ -425,14 +427,14 @@ class DiskDamageTest extends DiskFixture {
     private void assertNotTakenForHealthy(Path at, String what) {
         try {
             Storage storage = open(at);
-            Restored restored = storage.restore(1);
+            RestoredState restored = storage.restore(1);
             int[] rows = {0};
             storage.tables(1).table("rows").scan(new byte[0], (key, value) -> ++rows[0] > 0);
             long last = restored.logStart().index() + restored.entries().size();
             long applied = storage.tables(1).lastApplied();
             boolean whole =
                     last == ENTRIES && restored.logStart().index() <= applied && rows[0] == applied * (ROWS / ENTRIES);
-            assertThat(whole || restored.forgetful()).as(what).isTrue();
+            assertThat(whole || restored.recovering()).as(what).isTrue();
             assertThat(restored.hardState()).as(what).isEqualTo(new HardState(4, 1));
             storage.close();
         } catch (StorageException e) {

@@ -171,7 +171,7 @@ abstract class DiskFixture {
     }
 
     static void apply(Storage storage, int group, long index, long term) {
-        storage.apply(() -> {
+        storage.applyAtomically(() -> {
             storage.tables(group).table("rows").put(bytes("last"), Records.indexKey(index));
             storage.tables(group).applied(index, term);
         });

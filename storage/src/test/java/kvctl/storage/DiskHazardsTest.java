@@ -22,7 +22,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import kvctl.raft.Entry;
 import kvctl.raft.HardState;
 import kvctl.raft.Store.LogStart;
-import kvctl.raft.Store.Restored;
+import kvctl.raft.Store.RestoredState;
 import kvctl.raft.Store.Save;
 import org.junit.jupiter.api.Test;
 
@@ -58,8 +58,8 @@ class DiskHazardsTest extends DiskFixture {
             lines.removeIf(line -> !line.matches("\\d+"));
             long acknowledged = Long.parseLong(lines.get(lines.size() - 2)); // The last line may be truncated.
             Storage storage = open(dir);
-            Restored restored = storage.restore(1);
-            assertThat(restored.forgetful()).isFalse();
+            RestoredState restored = storage.restore(1);
+            assertThat(restored.recovering()).isFalse();
             assertThat(restored.entries()).hasSizeGreaterThanOrEqualTo((int) acknowledged);
             assertThat(log(restored))
                     .isEqualTo(log(entries(1, restored.entries().size(), 1)));
@@ -84,7 +84,7 @@ class DiskHazardsTest extends DiskFixture {
         }
         Storage copy = open(powerCut());
         assertThat(log(copy.restore(1))).isEqualTo(log(entries(1, 20, 1)));
-        assertThat(copy.restore(1).forgetful()).isFalse();
+        assertThat(copy.restore(1).recovering()).isFalse();
         assertThat(copy.tables(1).lastApplied()).as("the log brings it again").isZero();
     }
 
@@ -116,7 +116,7 @@ class DiskHazardsTest extends DiskFixture {
         Storage storage = open(dir);
         int[] runs = {0};
         for (int i = 1; i <= 200; i++) {
-            storage.apply(() -> runs[0]++);
+            storage.applyAtomically(() -> runs[0]++);
             storage.save(append(1, entries(i, i, 1)));
         }
         assertThat(runs[0]).isEqualTo(200);
@@ -132,8 +132,8 @@ class DiskHazardsTest extends DiskFixture {
                 storage.maintain(0);
             }
             Storage copy = open(powerCut());
-            Restored restored = copy.restore(1);
-            assertThat(restored.forgetful()).isFalse();
+            RestoredState restored = copy.restore(1);
+            assertThat(restored.recovering()).isFalse();
             assertThat(restored.logStart().index() + restored.entries().size()).isEqualTo(index);
             assertThat(copy.tables(1).lastApplied())
                     .isBetween(restored.logStart().index(), index);
@@ -186,7 +186,7 @@ class DiskHazardsTest extends DiskFixture {
         for (long index = 11; index <= 14; index++) {
             long applied = index;
             storage.save(append(1, List.of(Entry.command(index, 1, new byte[4 << 20]))));
-            storage.apply(() -> {
+            storage.applyAtomically(() -> {
                 storage.tables(1).table("rows").put(bytes("a" + applied), new byte[4 << 20]);
                 storage.tables(1).applied(applied, 1);
             });
@@ -235,13 +235,13 @@ class DiskHazardsTest extends DiskFixture {
         }
         int before = later.get();
         assertThatThrownBy(() -> storage.save(List.of())).isInstanceOf(StorageException.class);
-        assertThatThrownBy(() -> storage.apply(() -> {})).isInstanceOf(StorageException.class);
+        assertThatThrownBy(() -> storage.applyAtomically(() -> {})).isInstanceOf(StorageException.class);
         assertThatThrownBy(() -> storage.restore(1)).isInstanceOf(StorageException.class);
         storage.close();
         assertThat(later.get() - before).as("nothing more is written").isZero();
         Storage again = open(at);
-        Restored restored = again.restore(1);
-        assertThat(restored.forgetful()).as(sort + nth).isFalse();
+        RestoredState restored = again.restore(1);
+        assertThat(restored.recovering()).as(sort + nth).isFalse();
         assertThat(restored.logStart().index() + restored.entries().size()).isBetween(10L, 14L);
         again.close();
     }
@@ -330,10 +330,10 @@ class DiskHazardsTest extends DiskFixture {
         storage.close();
         for (long last = 25; last < 28; last++) {
             Storage again = open(dir);
-            Restored restored = again.restore(1);
+            RestoredState restored = again.restore(1);
             assertThat(restored.logStart()).isEqualTo(new LogStart(25, 2));
             assertThat(log(restored)).isEqualTo(log(entries(26, last, 2)));
-            assertThat(restored.forgetful()).isFalse();
+            assertThat(restored.recovering()).isFalse();
             again.save(append(1, entries(last + 1, last + 1, 2)));
             again.close();
         }
@@ -357,7 +357,7 @@ class DiskHazardsTest extends DiskFixture {
         } finally {
             child.destroyForcibly().waitFor();
         }
-        assertThat(open(other).restore(1).forgetful()).isFalse();
+        assertThat(open(other).restore(1).recovering()).isFalse();
     }
 
     @Test
@@ -411,7 +411,7 @@ class DiskHazardsTest extends DiskFixture {
     void S6_snapshotThatIsReadSlowlyIsReadToItsEnd() {
         Storage storage = open(dir);
         storage.save(append(1, entries(1, 10, 1)));
-        storage.apply(() -> {
+        storage.applyAtomically(() -> {
             for (int i = 0; i < 5; i++) {
                 storage.tables(1).table("rows").put(bytes("key" + i), bytes("value"));
             }

@@ -92,7 +92,7 @@ class FlushMemoryTest extends DiskFixture {
     private static void deleteScattered(Path dir) {
         try (Storage storage = Storage.open(dir, DELHI, SMALL_CACHE)) {
             put(storage, KEYS, i -> key(i / 2, i % 2 == 0 ? "a" : "b"), VALUE_BYTES);
-            storage.apply(() -> {
+            storage.applyAtomically(() -> {
                 for (int i = 0; i < KEYS; i += STRIDE) {
                     rows(storage).delete(key(i / 2, "a"));
                 }
@@ -125,7 +125,7 @@ class FlushMemoryTest extends DiskFixture {
     private static void put(Storage storage, int count, IntFunction<byte[]> keys, int valueBytes) {
         for (int i = 0; i < count; i++) {
             byte[] key = keys.apply(i);
-            storage.apply(() -> rows(storage).put(key, new byte[valueBytes]));
+            storage.applyAtomically(() -> rows(storage).put(key, new byte[valueBytes]));
             if (i % 1_000 == 999) {
                 storage.flush();
             }

@@ -13,7 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import kvctl.raft.HardState;
-import kvctl.raft.Store.Restored;
+import kvctl.raft.Store.RestoredState;
 import kvctl.raft.Store.Save;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -47,7 +47,7 @@ class ForgetfulStorageTest {
     @Test
     void D4_everyStartRemembersThePromisesAndNothingElse() {
         long incarnation = open().incarnation();
-        assertThat(storage.restore(1)).as("a new replica votes").isEqualTo(Restored.NOTHING);
+        assertThat(storage.restore(1)).as("a new replica votes").isEqualTo(RestoredState.EMPTY);
         storage.save(List.of(
                 new Save(1, new HardState(3, 2), null, entries(1, 5, 3), null),
                 new Save(2, new HardState(1, 1), null, List.of(), null)));
@@ -58,14 +58,14 @@ class ForgetfulStorageTest {
             assertThat(storage.incarnation()).isEqualTo(incarnation);
             assertThat(text(storage.facts().get("map"))).isEqualTo("news");
             assertThat(storage.groups()).containsExactly(1, 2);
-            Restored restored = storage.restore(1);
+            RestoredState restored = storage.restore(1);
             assertThat(restored.hardState()).isEqualTo(new HardState(3, 2));
             assertThat(restored.entries()).isEmpty();
-            assertThat(restored.forgetful()).isTrue();
-            assertThat(storage.restore(2).forgetful()).isTrue();
-            assertThat(storage.restore(3).forgetful()).as("never promised").isFalse();
+            assertThat(restored.recovering()).isTrue();
+            assertThat(storage.restore(2).recovering()).isTrue();
+            assertThat(storage.restore(3).recovering()).as("never promised").isFalse();
             assertThat(storage.tables(1).table("rows").get(bytes("a"))).isNull();
-            storage.recovered(1);
+            storage.markRecovered(1);
             storage.save(append(1, entries(1, 5, 3)));
             assertThat(storage.isForgetful(1)).as("until the next start").isFalse();
         }
@@ -132,7 +132,7 @@ class ForgetfulStorageTest {
     }
 
     private void put(String key, String value) {
-        storage.apply(() -> storage.tables(1).table("rows").put(bytes(key), bytes(value)));
+        storage.applyAtomically(() -> storage.tables(1).table("rows").put(bytes(key), bytes(value)));
         storage.save(List.of());
     }
 }

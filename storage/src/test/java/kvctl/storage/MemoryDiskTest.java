@@ -20,7 +20,7 @@ import kvctl.raft.Entry;
 import kvctl.raft.HardState;
 import kvctl.raft.StateMachine;
 import kvctl.raft.Store.LogStart;
-import kvctl.raft.Store.Restored;
+import kvctl.raft.Store.RestoredState;
 import kvctl.raft.Store.Save;
 import org.junit.jupiter.api.Test;
 
@@ -36,7 +36,7 @@ class MemoryDiskTest {
     }
 
     private static void apply(Storage storage, int group, long index, long term, String value) {
-        storage.apply(() -> {
+        storage.applyAtomically(() -> {
             storage.tables(group).table("rows").put(bytes("a"), bytes(value));
             storage.tables(group).applied(index, term);
         });
@@ -76,8 +76,8 @@ class MemoryDiskTest {
         assertThat(HardStateFile.read(disk.witness()).format()).isEqualTo(HardStateFile.WITH_REPLICAS);
         storage = open(disk);
         assertThat(storage.restore(1).hardState()).isEqualTo(new HardState(3, 2));
-        assertThat(storage.restore(1).replica()).isZero();
-        assertThat(storage.restore(2).replica()).isEqualTo(77);
+        assertThat(storage.restore(1).replicaId()).isZero();
+        assertThat(storage.restore(2).replicaId()).isEqualTo(77);
     }
 
     @Test
@@ -88,7 +88,7 @@ class MemoryDiskTest {
         disk.crash(0);
         Storage again = open(disk);
         assertThat(log(again.restore(1))).isEqualTo(log(entries(1, 10, 1)));
-        assertThat(again.restore(1).forgetful()).isFalse();
+        assertThat(again.restore(1).recovering()).isFalse();
         assertThat(again.tables(1).lastApplied()).isZero();
         assertThat(get(again, 1)).isNull();
         apply(again, 1, 3, 1, "v3");
@@ -109,8 +109,8 @@ class MemoryDiskTest {
             each.tearNextWrite(new SplittableRandom(seed));
             assertThatThrownBy(() -> storage.save(append(1, entries(6, 90, 2)))).isInstanceOf(StorageException.class);
             each.crash(0);
-            Restored restored = open(each).restore(1);
-            assertThat(restored.forgetful()).isFalse();
+            RestoredState restored = open(each).restore(1);
+            assertThat(restored.recovering()).isFalse();
             assertThat(restored.hardState()).isEqualTo(new HardState(3, 1));
             assertThat(restored.entries()).hasSizeBetween(5, 90);
         }
@@ -125,20 +125,20 @@ class MemoryDiskTest {
         assertThat(disk.forget(1)).isEqualTo(1);
         Storage again = open(disk);
         assertThat(log(again.restore(1))).isEqualTo(log(entries(1, 5, 1)));
-        assertThat(again.restore(1).forgetful()).isTrue();
+        assertThat(again.restore(1).recovering()).isTrue();
         disk.crash(0);
         again = open(disk);
-        assertThat(again.restore(1).forgetful()).isTrue();
-        again.recovered(1);
-        assertThat(open(disk).restore(1).forgetful())
+        assertThat(again.restore(1).recovering()).isTrue();
+        again.markRecovered(1);
+        assertThat(open(disk).restore(1).recovering())
                 .as("not before the next save")
                 .isTrue();
         again = open(disk);
         again.restore(1);
-        again.recovered(1);
+        again.markRecovered(1);
         again.save(append(1, entries(6, 6, 2)));
         disk.crash(0);
-        assertThat(open(disk).restore(1).forgetful()).isFalse();
+        assertThat(open(disk).restore(1).recovering()).isFalse();
     }
 
     @Test
@@ -148,7 +148,7 @@ class MemoryDiskTest {
         storage.save(promise(1, 2, 3));
         disk.forget(1);
         assertThat(open(disk).restore(1).hardState()).isEqualTo(new HardState(2, 3));
-        assertThat(open(disk).restore(1).forgetful()).isTrue();
+        assertThat(open(disk).restore(1).recovering()).isTrue();
     }
 
     /** The entries after the corrupt one are still readable, but they are dropped because a log cannot have gaps. */
@@ -164,8 +164,8 @@ class MemoryDiskTest {
         damage(1, 12);
         for (int pass = 0; pass < 2; pass++) {
             Storage again = open(disk);
-            Restored restored = again.restore(1);
-            assertThat(restored.forgetful()).isTrue();
+            RestoredState restored = again.restore(1);
+            assertThat(restored.recovering()).isTrue();
             assertThat(restored.hardState()).isEqualTo(new HardState(1, 1));
             assertThat(restored.logStart()).isEqualTo(new LogStart(5, 1));
             assertThat(restored.entries()).isEmpty();
@@ -194,8 +194,8 @@ class MemoryDiskTest {
         }
         storage.close();
         damage(1, 2);
-        Restored restored = open(disk).restore(1);
-        assertThat(restored.forgetful()).isFalse();
+        RestoredState restored = open(disk).restore(1);
+        assertThat(restored.recovering()).isFalse();
         assertThat(restored.logStart().index()).isBetween(2L, last - 3);
         assertThat(restored.logStart().index() + restored.entries().size()).isEqualTo(last);
     }
@@ -239,9 +239,9 @@ class MemoryDiskTest {
         disk.crash(0);
         Storage again = open(disk);
         assertThat(log(again.restore(1))).isEqualTo(log(entries(1, 3, 1)));
-        assertThat(again.restore(1).forgetful()).isFalse();
-        Restored other = again.restore(2);
-        assertThat(other.forgetful()).isFalse();
+        assertThat(again.restore(1).recovering()).isFalse();
+        RestoredState other = again.restore(2);
+        assertThat(other.recovering()).isFalse();
         assertThat(other.logStart().index() + other.entries().size()).isEqualTo(400);
     }
 
@@ -259,10 +259,10 @@ class MemoryDiskTest {
         disk.crash(1);
         Storage again = open(disk);
         for (int group = 1; group <= 5; group++) {
-            Restored restored = again.restore(group);
+            RestoredState restored = again.restore(group);
             assertThat(log(restored)).isEqualTo(log(entries(1, 5, 1)));
             assertThat(restored.hardState()).isEqualTo(new HardState(1, 1));
-            assertThat(restored.forgetful()).isFalse();
+            assertThat(restored.recovering()).isFalse();
         }
     }
 
@@ -294,9 +294,9 @@ class MemoryDiskTest {
             if (i % 10 == 0) {
                 disk.crash(i % 3);
                 storage = open(disk);
-                Restored restored = storage.restore(1);
-                assertThat(storage.restore(2).forgetful()).isFalse();
-                assertThat(restored.forgetful()).isFalse();
+                RestoredState restored = storage.restore(1);
+                assertThat(storage.restore(2).recovering()).isFalse();
+                assertThat(restored.recovering()).isFalse();
                 assertThat(restored.logStart().index() + restored.entries().size())
                         .as("after " + i)
                         .isEqualTo(9);
@@ -309,7 +309,7 @@ class MemoryDiskTest {
     private static List<byte[]> snapshot() {
         Storage source = Storage.inMemory(new MemoryDisk(), DELHI, 1, StorageConfig.DEFAULT);
         source.save(append(1, entries(1, 50, 4)));
-        source.apply(() -> {
+        source.applyAtomically(() -> {
             for (int i = 0; i < 100; i++) {
                 source.tables(1).table("rows").put(bytes("key" + i), bytes("value" + i));
             }
@@ -332,7 +332,7 @@ class MemoryDiskTest {
             flush(storage);
             each.failWrite(write);
             try {
-                StateMachine.Sink sink = storage.tables(1).receiveSnapshot(50, 4);
+                StateMachine.SnapshotSink sink = storage.tables(1).receiveSnapshot(50, 4);
                 chunks.forEach(sink::write);
                 storage.save(List.of(new Save(1, new HardState(4, 0), new LogStart(50, 4), List.of(), sink)));
                 for (int i = 0; i < 7; i++) {
@@ -343,7 +343,7 @@ class MemoryDiskTest {
             }
             each.crash(each.unfinished() * (write % 2));
             Storage again = open(each);
-            Restored restored = again.restore(1);
+            RestoredState restored = again.restore(1);
             boolean isNew = "new".equals(get(again, 1));
             seenNew |= isNew;
             seenOld |= !isNew;
@@ -365,7 +365,7 @@ class MemoryDiskTest {
         apply(storage, 1, 10, 1, "old");
         flush(storage);
         long before = storage.usage().bytes();
-        StateMachine.Sink sink = storage.tables(1).receiveSnapshot(50, 4);
+        StateMachine.SnapshotSink sink = storage.tables(1).receiveSnapshot(50, 4);
         chunks.subList(0, 5).forEach(sink::write);
         flush(storage);
         assertThat(storage.usage().bytes()).isGreaterThan(before);
@@ -373,7 +373,7 @@ class MemoryDiskTest {
         Storage again = open(disk);
         flush(again);
         assertThat(again.usage().bytes()).isEqualTo(before);
-        StateMachine.Sink aborted = again.tables(1).receiveSnapshot(50, 4);
+        StateMachine.SnapshotSink aborted = again.tables(1).receiveSnapshot(50, 4);
         aborted.write(chunks.get(0));
         aborted.abort();
         flush(again);
@@ -387,7 +387,7 @@ class MemoryDiskTest {
         long before = storage.usage().bytes();
         long one = 0;
         for (int transfer = 1; transfer <= 20; transfer++) {
-            StateMachine.Sink sink = storage.tables(1).receiveSnapshot(50, 4);
+            StateMachine.SnapshotSink sink = storage.tables(1).receiveSnapshot(50, 4);
             chunks.forEach(sink::write);
             sink.abort();
             flush(storage);
@@ -403,7 +403,7 @@ class MemoryDiskTest {
         long before = storage.usage().bytes();
         // The simulated disk stores the array by reference, so a hundred rows use no extra memory.
         byte[] large = new byte[1 << 20];
-        storage.apply(() -> {
+        storage.applyAtomically(() -> {
             for (int i = 0; i < 100; i++) {
                 storage.tables(1).table("rows").put(bytes("key" + i), large);
             }
@@ -424,7 +424,7 @@ class MemoryDiskTest {
     void S10_chunksOutOfOrderOrDamagedAreRefused() {
         List<byte[]> chunks = snapshot();
         Storage storage = open(disk);
-        StateMachine.Sink sink = storage.tables(1).receiveSnapshot(50, 4);
+        StateMachine.SnapshotSink sink = storage.tables(1).receiveSnapshot(50, 4);
         sink.write(chunks.get(0));
         assertThatThrownBy(() -> sink.write(chunks.get(2))).isInstanceOf(StorageException.class);
         byte[] damaged = chunks.get(1).clone();
@@ -466,9 +466,9 @@ class MemoryDiskTest {
                 } else {
                     each.crash(random.nextInt(each.unfinished() + 1));
                     storage = open(each);
-                    Restored restored = storage.restore(1);
+                    RestoredState restored = storage.restore(1);
                     int start = (int) restored.logStart().index();
-                    assertThat(restored.forgetful()).as("seed " + seed).isFalse();
+                    assertThat(restored.recovering()).as("seed " + seed).isFalse();
                     assertThat(log(restored)).isEqualTo(log(saved.subList(start, saved.size())));
                     assertThat(states).as("seed " + seed).contains(state(storage));
                     assertThat((long) start)

@@ -18,7 +18,7 @@ import java.util.zip.ZipInputStream;
 import jetbrains.exodus.log.LogUtil;
 import kvctl.raft.HardState;
 import kvctl.raft.Store.LogStart;
-import kvctl.raft.Store.Restored;
+import kvctl.raft.Store.RestoredState;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -49,8 +49,8 @@ class OlderFormatTest extends DiskFixture {
 
     private void assertWhole(Path at) {
         Storage storage = open(at);
-        Restored first = storage.restore(1);
-        assertThat(first.forgetful()).isFalse();
+        RestoredState first = storage.restore(1);
+        assertThat(first.recovering()).isFalse();
         assertThat(first.logStart()).isEqualTo(new LogStart(LAST - 1, 1));
         assertThat(log(first)).isEqualTo(log(entries(LAST, LAST, 1)));
         assertThat(storage.tables(1).lastApplied()).isEqualTo(LAST - 1);
@@ -60,7 +60,7 @@ class OlderFormatTest extends DiskFixture {
             return true;
         });
         assertThat(rows[0]).isEqualTo(ROWS);
-        Restored second = storage.restore(2);
+        RestoredState second = storage.restore(2);
         assertThat(second.hardState()).isEqualTo(new HardState(7, 3));
         assertThat(log(second)).isEqualTo(log(entries(1, 3, 7)));
         assertThat(text(storage.tables(2).table("rows").get(bytes("city")))).isEqualTo("Delhi");

@@ -19,7 +19,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import kvctl.raft.Entry;
 import kvctl.raft.HardState;
-import kvctl.raft.Store.Restored;
+import kvctl.raft.Store.RestoredState;
 import kvctl.raft.Store.Save;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -83,7 +83,7 @@ class PowerCutTest {
                     save(storage, applied);
                 } else if (what < 9 && log.size() > applied) {
                     int to = applied + 1 + random.nextInt(log.size() - applied);
-                    storage.apply(() -> {
+                    storage.applyAtomically(() -> {
                         storage.tables(1).table("rows").put(bytes("key" + random.nextInt(20)), noise(5_000));
                         storage.tables(1).table("rows").put(bytes("last"), Records.indexKey(to));
                         storage.tables(1).applied(to, log.get(to - 1).term());
@@ -261,9 +261,9 @@ class PowerCutTest {
     private void assertNothingIsLost(String call, Path cut) throws IOException {
         String what = "%s, state %d, during %s".formatted(dir.getFileName(), states, call);
         try (Storage storage = Storage.open(cut, DELHI, CONFIG)) {
-            Restored restored = storage.restore(1);
-            assertThat(restored.forgetful()).as(what).isFalse();
-            assertThat(storage.restore(2).forgetful()).as(what).isFalse();
+            RestoredState restored = storage.restore(1);
+            assertThat(restored.recovering()).as(what).isFalse();
+            assertThat(storage.restore(2).recovering()).as(what).isFalse();
             int start = (int) restored.logStart().index();
             List<List<Entry>> possible = new ArrayList<>(List.of(log));
             for (int first = 1; under != null && first <= under.entries().size(); first++) {

@@ -72,7 +72,7 @@ class SpillTest extends DiskFixture {
                 for (int table = 0; table < model.size(); table++) {
                     assertThat(read(storage, "t" + table)).isEqualTo(model.get(table));
                 }
-                storage.apply(() -> {
+                storage.applyAtomically(() -> {
                     for (int i = 0; i < ROWS; i++) {
                         int table = random.nextInt(model.size());
                         String key = Integer.toString(random.nextInt(2_000), 3);
@@ -94,7 +94,7 @@ class SpillTest extends DiskFixture {
     private static void overwriteAll(Storage storage, int generation) {
         byte[] value = new byte[VALUE_BYTES];
         Arrays.fill(value, (byte) generation);
-        storage.apply(() -> {
+        storage.applyAtomically(() -> {
             for (int i = 0; i < ROWS; i++) {
                 storage.tables(1).table("rows").put(bytes("key" + i), value);
             }

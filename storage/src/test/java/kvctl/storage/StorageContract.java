@@ -12,7 +12,7 @@ import kvctl.raft.HardState;
 import kvctl.raft.Members;
 import kvctl.raft.StateMachine;
 import kvctl.raft.Store.LogStart;
-import kvctl.raft.Store.Restored;
+import kvctl.raft.Store.RestoredState;
 import kvctl.raft.Store.Save;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -77,19 +77,19 @@ abstract class StorageContract {
         return List.of(new Save(group, null, new LogStart(index, term), List.of(), null));
     }
 
-    static List<String> log(Restored restored) {
+    static List<String> log(RestoredState restored) {
         return restored.entries().stream()
                 .map(e -> e.index() + ":" + e.term() + ":" + e.kind() + ":" + text(e.command()))
                 .toList();
     }
 
     static List<String> log(List<Entry> entries) {
-        return log(new Restored(HardState.INITIAL, LogStart.BEGINNING, entries, false));
+        return log(new RestoredState(HardState.INITIAL, LogStart.INITIAL, entries, false));
     }
 
     /** Marks the log as applied up to {@code index}, and writes one row in the same transaction. */
     void apply(int group, long index, long term, String key, String value) {
-        storage.apply(() -> {
+        storage.applyAtomically(() -> {
             storage.tables(group).table("rows").put(bytes(key), bytes(value));
             storage.tables(group).applied(index, term);
         });
@@ -107,7 +107,7 @@ abstract class StorageContract {
         return rows;
     }
 
-    static List<byte[]> chunks(StateMachine.Source source, int maxBytes) {
+    static List<byte[]> chunks(StateMachine.SnapshotSource source, int maxBytes) {
         List<byte[]> chunks = new ArrayList<>();
         for (byte[] chunk = source.read(maxBytes); chunk.length > 0; chunk = source.read(maxBytes)) {
             chunks.add(chunk);
@@ -118,7 +118,7 @@ abstract class StorageContract {
     @Test
     void newGroupHasNothing() {
         storage = open();
-        assertThat(storage.restore(1)).isEqualTo(Restored.NOTHING);
+        assertThat(storage.restore(1)).isEqualTo(RestoredState.EMPTY);
         assertThat(storage.tables(1).lastApplied()).isZero();
         assertThat(get(1, "a")).isNull();
     }
@@ -136,7 +136,7 @@ abstract class StorageContract {
         assertThat(storage.restore(1).hardState()).isEqualTo(new HardState(3, 2));
         assertThat(log(storage.restore(2))).isEqualTo(log(entries(1, 2, 7)));
         assertThat(storage.restore(2).hardState()).isEqualTo(new HardState(7, 0));
-        assertThat(storage.restore(2).forgetful()).isFalse();
+        assertThat(storage.restore(2).recovering()).isFalse();
         assertThat(storage.groups()).containsExactly(1, 2);
     }
 
@@ -171,7 +171,7 @@ abstract class StorageContract {
         storage.save(append(1, entries(1001, 1002, 1)));
         for (long last = 1002; last < 1010; last++) {
             reopen();
-            Restored restored = storage.restore(1);
+            RestoredState restored = storage.restore(1);
             assertThat(restored.logStart().index()).isLessThanOrEqualTo(990);
             assertThat(log(restored)).isEqualTo(log(entries(restored.logStart().index() + 1, last, 1)));
             storage.save(append(1, entries(last + 1, last + 1, 1)));
@@ -196,7 +196,7 @@ abstract class StorageContract {
     void tablesReadTheirOwnWritesInsideApply() {
         storage = open();
         storage.save(append(1, entries(1, 2, 1)));
-        storage.apply(() -> {
+        storage.applyAtomically(() -> {
             Tables.Table rows = storage.tables(1).table("rows");
             rows.put(bytes("b"), bytes("1"));
             rows.put(bytes("a"), bytes("2"));
@@ -224,7 +224,7 @@ abstract class StorageContract {
         apply(1, 1, 1, "a", "12345");
         apply(1, 2, 1, "b", "");
         reopen();
-        storage.apply(() -> {
+        storage.applyAtomically(() -> {
             Tables.Table rows = storage.tables(1).table("rows");
             assertThat(rows.length(bytes("a"))).isEqualTo(5);
             assertThat(rows.length(bytes("b"))).isZero();
@@ -239,7 +239,7 @@ abstract class StorageContract {
     @Test
     void scanIsInUnsignedOrderFromAKeyAndBounded() {
         storage = open();
-        storage.apply(() -> {
+        storage.applyAtomically(() -> {
             Tables.Table rows = storage.tables(1).table("rows");
             for (int i = 255; i >= 0; i--) {
                 rows.put(new byte[] {(byte) i}, new byte[] {(byte) i});
@@ -256,7 +256,7 @@ abstract class StorageContract {
     @Test
     void groupsDoNotSeeEachOther() {
         storage = open();
-        storage.apply(() -> {
+        storage.applyAtomically(() -> {
             storage.tables(1).table("rows").put(bytes("a"), bytes("1"));
             storage.tables(12).table("rows").put(bytes("a"), bytes("12"));
             storage.tables(1).table("other").put(bytes("a"), bytes("other"));
@@ -291,7 +291,7 @@ abstract class StorageContract {
     @Test
     void D8_failureInsideApplyIsFinal() {
         storage = open();
-        assertThatThrownBy(() -> storage.apply(() -> {
+        assertThatThrownBy(() -> storage.applyAtomically(() -> {
                     throw new IllegalArgumentException("effects");
                 }))
                 .isInstanceOf(StorageException.class)
@@ -304,14 +304,14 @@ abstract class StorageContract {
     void snapshotIsAnUnchangingViewAndReplacesTheStateOfAnother() {
         storage = open();
         storage.save(append(1, entries(1, 50, 4)));
-        storage.apply(() -> {
+        storage.applyAtomically(() -> {
             for (int i = 0; i < 500; i++) {
                 storage.tables(1).table("rows").put(bytes("key" + i), bytes("value" + i));
             }
             storage.tables(1).table("sessions").put(bytes("s"), bytes("7"));
             storage.tables(1).applied(50, 4);
         });
-        StateMachine.Source source = storage.tables(1).openSnapshot();
+        StateMachine.SnapshotSource source = storage.tables(1).openSnapshot();
         apply(1, 50, 4, "key1", "changed");
         assertThat(source.lastIncludedIndex()).isEqualTo(50);
         assertThat(source.lastIncludedTerm()).isEqualTo(4);
@@ -323,7 +323,7 @@ abstract class StorageContract {
 
         storage.save(append(2, entries(1, 60, 1)));
         apply(2, 10, 1, "old", "gone");
-        StateMachine.Sink sink = storage.tables(2).receiveSnapshot(50, 4);
+        StateMachine.SnapshotSink sink = storage.tables(2).receiveSnapshot(50, 4);
         chunks.forEach(sink::write);
         sink.write(new byte[0]);
         assertThat(get(2, "old")).as("until installed, the old state serves").isEqualTo("gone");
@@ -351,23 +351,25 @@ abstract class StorageContract {
     void S6_entriesBehindASnapshotAreKeptAsLongAsItIsOpen() {
         storage = open();
         apply(1, 10, 2, "key", "value");
-        StateMachine.Source source = storage.tables(1).openSnapshot();
-        StateMachine.Source other = storage.tables(1).openSnapshot();
-        source.keep(entries(11, 15, 2));
-        source.keep(entries(16, 20, 3));
+        StateMachine.SnapshotSource source = storage.tables(1).openSnapshot();
+        StateMachine.SnapshotSource other = storage.tables(1).openSnapshot();
+        source.retainEntries(entries(11, 15, 2));
+        source.retainEntries(entries(16, 20, 3));
         long bytes = 2L * entries(16, 16, 3).get(0).sizeBytes() + 1;
-        assertThat(log(source.kept(11, 1 << 20)))
+        assertThat(log(source.readRetainedEntries(11, 1 << 20)))
                 .isEqualTo(log(Stream.concat(entries(11, 15, 2).stream(), entries(16, 20, 3).stream())
                         .toList()));
-        assertThat(log(source.kept(15, 0))).isEqualTo(log(entries(15, 15, 2)));
-        assertThat(log(source.kept(16, bytes))).as("no more than fits").isEqualTo(log(entries(16, 17, 3)));
-        assertThat(source.kept(21, 70)).isEmpty();
-        assertThat(other.kept(11, 70)).isEmpty();
+        assertThat(log(source.readRetainedEntries(15, 0))).isEqualTo(log(entries(15, 15, 2)));
+        assertThat(log(source.readRetainedEntries(16, bytes)))
+                .as("no more than fits")
+                .isEqualTo(log(entries(16, 17, 3)));
+        assertThat(source.readRetainedEntries(21, 70)).isEmpty();
+        assertThat(other.readRetainedEntries(11, 70)).isEmpty();
         assertThat(chunks(source, 100)).as("the snapshot is as it was").hasSameSizeAs(chunks(other, 100));
         other.close();
-        assertThat(source.kept(11, 0)).hasSize(1);
+        assertThat(source.readRetainedEntries(11, 0)).hasSize(1);
         source.close();
-        assertThat(source.kept(11, 0)).isEmpty();
+        assertThat(source.readRetainedEntries(11, 0)).isEmpty();
         storage.maintain(1);
         assertThat(storage.state().tables()).noneMatch(name -> name.endsWith("/behind"));
         assertThat(get(1, "key")).isEqualTo("value");
@@ -376,17 +378,17 @@ abstract class StorageContract {
     @Test
     void snapshotKnowsNothingOfRowsThatCameOrWentSince() {
         storage = open();
-        storage.apply(() -> {
+        storage.applyAtomically(() -> {
             for (int i = 10; i < 20; i++) {
                 storage.tables(1).table("rows").put(bytes("k" + i), bytes("old"));
             }
             storage.tables(1).table("other").put(bytes("gone"), bytes("1"));
             storage.tables(1).applied(1, 1);
         });
-        StateMachine.Source source = storage.tables(1).openSnapshot();
+        StateMachine.SnapshotSource source = storage.tables(1).openSnapshot();
         for (int round = 0; round < 2; round++) {
             String value = "new" + round;
-            storage.apply(() -> {
+            storage.applyAtomically(() -> {
                 Tables.Table rows = storage.tables(1).table("rows");
                 rows.delete(bytes("k10"));
                 rows.put(bytes("k1"), bytes(value));
@@ -398,7 +400,7 @@ abstract class StorageContract {
                 storage.tables(1).table("later").put(bytes("a"), bytes("1"));
             });
         }
-        StateMachine.Sink sink = storage.tables(2).receiveSnapshot(1, 1);
+        StateMachine.SnapshotSink sink = storage.tables(2).receiveSnapshot(1, 1);
         chunks(source, 30).forEach(sink::write);
         source.close();
         storage.save(List.of(new Save(2, new HardState(1, 0), new LogStart(1, 1), List.of(), sink)));
@@ -411,36 +413,36 @@ abstract class StorageContract {
     @Test
     void M8_membersAreInTheLogAndInTheStateAndItsSnapshots() {
         Members first = Members.of(List.of(1, 2, 3));
-        Members next = first.adding(4, Long.MIN_VALUE);
+        Members next = first.withLearner(4, Long.MIN_VALUE);
         storage = open();
         storage.save(append(1, List.of(Entry.noop(1, 1), Entry.members(2, 1, next), entry(3, 1))));
-        assertThat(storage.members(1)).isNull();
-        storage.apply(() -> {
-            storage.members(1, first);
+        assertThat(storage.loadMembers(1)).isNull();
+        storage.applyAtomically(() -> {
+            storage.saveMembers(1, first);
             storage.tables(1).applied(1, 1);
         });
         reopen();
-        assertThat(storage.members(1)).isEqualTo(first);
+        assertThat(storage.loadMembers(1)).isEqualTo(first);
         Entry named = storage.restore(1).entries().stream()
                 .filter(entry -> entry.index() == 2)
                 .findFirst()
                 .orElseThrow();
         assertThat(named.kind()).isEqualTo(Entry.Kind.MEMBERS);
         assertThat(Members.of(named.command())).isEqualTo(next);
-        storage.apply(() -> {
-            storage.members(1, next);
+        storage.applyAtomically(() -> {
+            storage.saveMembers(1, next);
             storage.tables(1).applied(3, 1);
         });
-        StateMachine.Source source = storage.tables(1).openSnapshot();
-        StateMachine.Sink sink = storage.tables(2).receiveSnapshot(3, 1);
+        StateMachine.SnapshotSource source = storage.tables(1).openSnapshot();
+        StateMachine.SnapshotSink sink = storage.tables(2).receiveSnapshot(3, 1);
         chunks(source, 1000).forEach(sink::write);
         source.close();
-        assertThat(storage.members(2)).isNull();
+        assertThat(storage.loadMembers(2)).isNull();
         storage.save(List.of(new Save(2, new HardState(1, 0), new LogStart(3, 1), List.of(), sink)));
-        assertThat(storage.members(2)).isEqualTo(next);
+        assertThat(storage.loadMembers(2)).isEqualTo(next);
         reopen();
-        assertThat(storage.members(1)).isEqualTo(next);
-        assertThat(storage.members(2)).isEqualTo(next);
+        assertThat(storage.loadMembers(1)).isEqualTo(next);
+        assertThat(storage.loadMembers(2)).isEqualTo(next);
     }
 
     /** The replica id is stored with the hard state and is removed with it. */
@@ -450,16 +452,16 @@ abstract class StorageContract {
         storage.join(1, 77);
         reopen();
         assertThat(storage.restore(1))
-                .isEqualTo(new Restored(HardState.INITIAL, LogStart.BEGINNING, List.of(), false, 77, 0));
+                .isEqualTo(new RestoredState(HardState.INITIAL, LogStart.INITIAL, List.of(), false, 77, 0));
         storage.save(List.of(new Save(1, new HardState(5, 2), null, entries(1, 10, 5), null)));
         reopen();
         assertThat(storage.restore(1).hardState()).isEqualTo(new HardState(5, 2));
-        assertThat(storage.restore(1).replica()).isEqualTo(77);
+        assertThat(storage.restore(1).replicaId()).isEqualTo(77);
         storage.remove(1);
         reopen();
-        assertThat(storage.restore(1)).isEqualTo(Restored.NOTHING);
+        assertThat(storage.restore(1)).isEqualTo(RestoredState.EMPTY);
         storage.join(1, 78);
-        assertThat(storage.restore(1).replica()).isEqualTo(78);
+        assertThat(storage.restore(1).replicaId()).isEqualTo(78);
     }
 
     @Test
@@ -480,11 +482,11 @@ abstract class StorageContract {
         storage.save(List.of(new Save(1, new HardState(5, 1), null, entries(1, 10, 5), null)));
         apply(1, 10, 5, "a", "1");
         storage.remove(1);
-        assertThat(storage.restore(1)).isEqualTo(Restored.NOTHING);
+        assertThat(storage.restore(1)).isEqualTo(RestoredState.EMPTY);
         assertThat(get(1, "a")).isNull();
-        storage.apply(() -> {});
+        storage.applyAtomically(() -> {});
         reopen();
-        assertThat(storage.restore(1)).isEqualTo(Restored.NOTHING);
+        assertThat(storage.restore(1)).isEqualTo(RestoredState.EMPTY);
         assertThat(get(1, "a")).isNull();
         storage.save(append(1, entries(1, 1, 1)));
         reopen();

@@ -61,7 +61,7 @@ class ThroughputTest {
                 storage.save(List.of(new Save(1, null, newStart, entries, null)));
                 if (withApply) {
                     long last = index;
-                    storage.apply(() -> {
+                    storage.applyAtomically(() -> {
                         for (int i = 0; i < batch; i++) {
                             byte[] key = ByteBuffer.allocate(16)
                                     .putInt(random.nextInt(100_000))

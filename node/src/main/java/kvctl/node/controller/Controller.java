@@ -344,12 +344,12 @@ public final class Controller implements StateMachine {
     }
 
     @Override
-    public Source openSnapshot() {
+    public SnapshotSource openSnapshot() {
         return tables.openSnapshot();
     }
 
     @Override
-    public Sink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
+    public SnapshotSink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
         return tables.receiveSnapshot(lastIncludedIndex, lastIncludedTerm);
     }
 }

@@ -100,7 +100,7 @@ public record Replicas(List<Integer> founders, List<Member> members, List<Member
         out.varint(members.size());
         for (Member member : members) {
             out.varint(member.nodeId());
-            out.varint(member.replica());
+            out.varint(member.replicaId());
         }
     }
 

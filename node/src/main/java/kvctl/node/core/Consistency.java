@@ -74,17 +74,17 @@ final class Consistency {
         Freshness wanted = wanted(waiting.pending());
         if (wanted.level() == Level.STALE) {
             RequestCallback stale = waiting.relaxedTo(Level.STALE);
-            ReadFreshness recency = turn.recency(groupId, nowMs);
-            if (recency.isWhole() && (wanted.maxAgeMs() == 0 || recency.ageMs() <= wanted.maxAgeMs())) {
-                stale.done(0, null);
+            ReadFreshness recency = turn.readFreshness(groupId, nowMs);
+            if (recency.isFullyRestored() && (wanted.maxAgeMs() == 0 || recency.ageMs() <= wanted.maxAgeMs())) {
+                stale.onSuccess(0, null);
             } else {
-                turn.readHere(groupId, stale);
+                turn.readOnAnyReplica(groupId, stale);
             }
         } else if (wanted.level() == Level.LEASE
                 && turn.readUnderLease(groupId, waiting.relaxedTo(Level.LEASE), nowMs)) {
             return;
         } else if (wanted.here()) {
-            turn.readHere(groupId, waiting);
+            turn.readOnAnyReplica(groupId, waiting);
         } else {
             turn.read(groupId, waiting);
         }
@@ -107,8 +107,9 @@ final class Consistency {
                     .formatted(groups.self().name(), shardId, version, minVersion);
             return new Refused(Code.TOO_OLD, message, leaders.leadsElsewhere(waiting.groupId()));
         }
-        ReadFreshness recency = turn.recency(waiting.groupId(), nowMs);
-        return new Response.Relaxed(waiting.relaxedTo(), answer, machine.lastAppliedTerm(), recency.heardMs(), version);
+        ReadFreshness recency = turn.readFreshness(waiting.groupId(), nowMs);
+        return new Response.Relaxed(
+                waiting.relaxedTo(), answer, machine.lastAppliedTerm(), recency.sinceLeaderContactMs(), version);
     }
 
     /** Builds the rejection for a read that failed because this replica is not, or is no longer, the leader. */
@@ -120,11 +121,11 @@ final class Consistency {
      * Builds the rejection for a local read that failed because no leader told this replica how far it must catch up.
      */
     Refused tooOld(RequestCallback waiting, long nowMs) {
-        ReadFreshness recency = turn.recency(waiting.groupId(), nowMs);
+        ReadFreshness recency = turn.readFreshness(waiting.groupId(), nowMs);
         String known;
         if (wanted(waiting.pending()).level() != Level.STALE || recency == null) {
             known = "";
-        } else if (!recency.isWhole()) {
+        } else if (!recency.isFullyRestored()) {
             known = ", and may lack data from before its restart";
         } else if (recency.ageMs() == Long.MAX_VALUE) {
             known = ", and can't tell how old its data is";

@@ -161,7 +161,7 @@ public final class Core {
      * passing in the iteration's input.
      */
     public void skip(long ms) {
-        turn.skip(ms);
+        turn.addSkippedTime(ms);
     }
 
     /** Sets the version floor of a node that was restored from a checkpoint; 0 means none. Call it before the first request. */
@@ -219,23 +219,23 @@ public final class Core {
 
     /**
      * Returns whether a local leader has committed entries that it has not announced to its followers yet. See
-     * {@link MultiRaft#hasUntoldCommits}.
+     * {@link MultiRaft#hasUnannouncedCommits}.
      */
     public boolean hasUntoldCommits() {
-        return turn.hasUntoldCommits();
+        return turn.hasUnannouncedCommits();
     }
 
     /**
      * Makes the local leaders announce their new commit indexes in this iteration. Call it before {@link #prepare}. See
-     * {@link MultiRaft#tellCommits}.
+     * {@link MultiRaft#announceCommits}.
      */
     public void tellCommits(long nowMs) {
-        turn.tellCommits(nowMs);
+        turn.announceCommits(nowMs);
     }
 
     /** Returns whether {@link #save} has anything to write. */
     public boolean hasSaves() {
-        return turn.hasSaves();
+        return turn.hasUnsavedState();
     }
 
     /** Persists all state that the rest of this event-loop iteration depends on. */
@@ -310,7 +310,9 @@ public final class Core {
     /** Performs periodic housekeeping. Call it about once a second. */
     public void maintain(long nowMs) {
         if (room.givesUpSnapshots()) {
-            turn.dropReceived(); // A partial snapshot may occupy the very space that its remaining chunks need.
+            turn
+                    .abortIncomingSnapshots(); // A partial snapshot may occupy the very space that its remaining chunks
+                                               // need.
         }
         views.expire(nowMs);
         storage.maintain(nowMs);
@@ -380,7 +382,7 @@ public final class Core {
 
     /** Returns the ids of the groups that have a replica on this node, in ascending order. */
     public List<Integer> groups() {
-        return turn.groups();
+        return turn.groupIds();
     }
 
     /** Returns a copy of the Raft state of the group's local replica. */
@@ -424,7 +426,7 @@ public final class Core {
     private List<Integer> handOver(DiskWatermarks.Level needed, long nowMs) {
         List<Integer> handed = new ArrayList<>();
         int last = 0;
-        for (int groupId : turn.groups()) {
+        for (int groupId : turn.groupIds()) {
             RaftStatus.Peer best = leaders.closest(turn.status(groupId), needed, last, nowMs);
             if (best != null) {
                 turn.transferLeadership(groupId, best.nodeId(), nowMs);

@@ -40,14 +40,14 @@ final class ExpiryScheduler {
         long nextMs = Long.MIN_VALUE;
 
         @Override
-        public void done(long index, Object reply) {
+        public void onSuccess(long index, Object reply) {
             underWay--;
             nextMs = groups.nowMs() + Math.max(LEAST_PAUSE_MS, Math.min(LONGEST_PAUSE_MS, groups.nowMs() - beganMs));
         }
 
         @Override
-        public void failed(Failure why) {
-            done(0, null);
+        public void onFailure(Failure why) {
+            onSuccess(0, null);
         }
     }
 
@@ -149,7 +149,7 @@ final class ExpiryScheduler {
     }
 
     private boolean mayTick(int groupId) {
-        return turn.isSettled(groupId) && hasRoom.test(groupId);
+        return turn.isLeaderReady(groupId) && hasRoom.test(groupId);
     }
 
     private ShardClocks clocks(int groupId) {

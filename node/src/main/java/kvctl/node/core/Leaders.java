@@ -57,8 +57,8 @@ final class Leaders {
     /** Rebuilds the shard map that clients receive from the latest map and the currently known leaders. */
     void refreshMap() {
         Map<Integer, Integer> leaders = new TreeMap<>();
-        turn.groups().forEach(groupId -> leaders.put(groupId, turn.leaderId(groupId)));
-        List<Integer> leading = turn.groups().stream().filter(this::leads).toList();
+        turn.groupIds().forEach(groupId -> leaders.put(groupId, turn.leaderId(groupId)));
+        List<Integer> leading = turn.groupIds().stream().filter(this::leads).toList();
         if (!led.containsAll(leading)) {
             Set<Integer> all = new TreeSet<>(led);
             all.addAll(leading);

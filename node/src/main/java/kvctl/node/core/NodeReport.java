@@ -45,7 +45,7 @@ final class NodeReport {
      */
     NodeStatus status(long nowMs) {
         List<NodeStatus.Replica> replicas = new ArrayList<>();
-        for (int groupId : turn.groups()) {
+        for (int groupId : turn.groupIds()) {
             KvMachine machine = groups.machines().get(groupId);
             replicas.add(replica(turn.status(groupId), machine == null ? 0 : machine.keys(), nowMs));
         }
@@ -77,7 +77,7 @@ final class NodeReport {
      * @param nowMs the current time on the replica clock
      */
     List<NodeSight.Replica> sight(long nowMs) {
-        return turn.groups().stream().map(id -> sight(turn.status(id), nowMs)).toList();
+        return turn.groupIds().stream().map(id -> sight(turn.status(id), nowMs)).toList();
     }
 
     private NodeSight.Replica sight(RaftStatus status, long nowMs) {
@@ -95,7 +95,7 @@ final class NodeReport {
     /** Returns readable descriptions of the last {@code count} entries of each local Raft log. */
     List<EntryText> entryTexts(int count) {
         List<EntryText> texts = new ArrayList<>();
-        for (int groupId : turn.groups()) {
+        for (int groupId : turn.groupIds()) {
             for (Entry entry : turn.lastEntries(groupId, count)) {
                 String text = switch (entry.kind()) {
                     case NOOP -> "no-op";

@@ -37,7 +37,7 @@ public final class ReplicaDiagnostics {
                 status.lastApplied(),
                 status.firstLogIndex(),
                 status.lastLogIndex(),
-                turn.stretches(status.groupId(), Limits.SIGHT_STRETCHES_MAX).stream()
+                turn.lastTermRuns(status.groupId(), Limits.SIGHT_STRETCHES_MAX).stream()
                         .map(each -> new NodeSight.Stretch(each.firstIndex(), each.term()))
                         .toList(),
                 reads,
@@ -49,12 +49,12 @@ public final class ReplicaDiagnostics {
     }
 
     static Role role(RaftStatus status) {
-        if (status.forgetful()) {
+        if (status.recovering()) {
             return Role.FORGETFUL;
-        } else if (status.contradictedBy() != 0) {
+        } else if (status.divergentLeaderId() != 0) {
             return Role.DIVERGED;
         }
-        return status.members().votes(status.nodeId())
+        return status.members().hasVoterOn(status.nodeId())
                 ? Role.valueOf(status.role().name())
                 : Role.LEARNER;
     }

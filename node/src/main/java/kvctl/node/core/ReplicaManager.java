@@ -136,14 +136,14 @@ final class ReplicaManager implements Migrator.Hosted {
     /** Starts and stops local replicas to match the shard map and the desired membership. */
     void follow(ShardMap map, DesiredMembership newRoster, long nowMs) {
         roster = newRoster;
-        for (int groupId : turn.groups()) {
+        for (int groupId : turn.groupIds()) {
             ShardMap.Group group = map.group(groupId);
             if (group == null || !roster.of(group).keeps(here(groupId))) {
                 stop(groupId);
             }
         }
         for (ShardMap.Group group : map.groups()) {
-            if (!turn.groups().contains(group.groupId()) && isKnown()) {
+            if (!turn.groupIds().contains(group.groupId()) && isKnown()) {
                 start(group, roster.of(group), map, nowMs);
             }
         }
@@ -161,7 +161,7 @@ final class ReplicaManager implements Migrator.Hosted {
      */
     private void deleteLeftovers() {
         for (int groupId : storage.groups()) {
-            if (!turn.groups().contains(groupId)) {
+            if (!turn.groupIds().contains(groupId)) {
                 storage.remove(groupId);
             }
         }
@@ -175,7 +175,7 @@ final class ReplicaManager implements Migrator.Hosted {
         int groupId = group.groupId();
         if (!wanted.equals(here(groupId))) {
             storage.remove(groupId);
-            storage.join(groupId, wanted.replica());
+            storage.join(groupId, wanted.replicaId());
         }
         int here = (int) map.groups().stream()
                 .filter(each -> each.nodeIds().contains(self.id()))
@@ -190,7 +190,7 @@ final class ReplicaManager implements Migrator.Hosted {
             machine = kv;
         }
         RandomGenerator dice = random.split();
-        turn.add(
+        turn.addGroup(
                 groupId,
                 raftConfig(replicas.founders(), Math.max(1, here)),
                 machine,
@@ -200,7 +200,7 @@ final class ReplicaManager implements Migrator.Hosted {
     }
 
     private void stop(int groupId) {
-        turn.remove(groupId);
+        turn.removeGroup(groupId);
         machines.remove(groupId);
         controller = groupId == ShardMap.CONTROLLER ? null : controller;
         storage.remove(groupId);
@@ -297,15 +297,15 @@ final class ReplicaManager implements Migrator.Hosted {
         RaftConfig.Limits some = RaftConfig.Limits.DEFAULT;
         long share = settings.heapBytes() / (topology.isInMemory() ? 8 : 4) / groups;
         RaftConfig.Limits limits = new RaftConfig.Limits(
-                some.messageBytes(),
-                some.inflightMessages(),
-                Math.max(64 << 10, Math.min(some.inflightBytes(), Core.Links.LOG_QUEUE_BYTES / groups)),
-                Math.max(8 << 20, Math.min(some.uncommittedBytes(), share)),
-                some.waitingReads(),
-                some.applyBytes(),
+                some.maxMessageBytes(),
+                some.maxInflightMessages(),
+                Math.max(64 << 10, Math.min(some.maxInflightBytes(), Core.Links.LOG_QUEUE_BYTES / groups)),
+                Math.max(8 << 20, Math.min(some.maxUncommittedBytes(), share)),
+                some.maxPendingReads(),
+                some.maxApplyBytes(),
                 (int) Math.min(Integer.MAX_VALUE, settings.snapshotEntries()),
                 Math.min(settings.snapshotBytes(), share),
-                (int) Math.min(some.keptEntries(), settings.snapshotEntries() / 2),
+                (int) Math.min(some.retainedEntries(), settings.snapshotEntries() / 2),
                 some.chunkBytes());
         return new RaftConfig(
                 self.id(), founders, settings.heartbeatMs(), settings.electionMs(), settings.electionMaxMs(), limits);

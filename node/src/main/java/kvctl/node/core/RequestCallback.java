@@ -17,12 +17,12 @@ record RequestCallback(Router router, PendingRequest pending, int groupId, Fresh
     }
 
     @Override
-    public void done(long index, Object reply) {
+    public void onSuccess(long index, Object reply) {
         router.done(this, index, reply);
     }
 
     @Override
-    public void failed(Failure why) {
+    public void onFailure(Failure why) {
         router.failed(this, why);
     }
 }

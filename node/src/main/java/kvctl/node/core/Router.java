@@ -235,7 +235,7 @@ final class Router {
             timekeeper.endFirst(groupId, shardId, write.key());
         }
         if (consistency.isByLeaderAlone(pending, write, groups.machines().get(groupId), shardId)) {
-            turn.accept(groupId, command, waiting(pending, groupId));
+            turn.proposeWithLeaderAck(groupId, command, waiting(pending, groupId));
         } else {
             turn.propose(groupId, command, waiting(pending, groupId));
         }
@@ -306,7 +306,7 @@ final class Router {
      * T2).
      */
     private void proposeStamped(PendingRequest pending, int groupId, int shardId, LongFunction<byte[]> command) {
-        if (turn.isSettled(groupId)) {
+        if (turn.isLeaderReady(groupId)) {
             propose(
                     pending,
                     groupId,
@@ -368,9 +368,9 @@ final class Router {
         boolean isHere = groups.machines().containsKey(groupId);
         if (isHere && pending.freshness() != null && pending.freshness().level() == Freshness.Level.STALE) {
             // Needs no leader, because a group that has lost most of its disks cannot elect one.
-            waiting(pending, groupId).done(0, null);
+            waiting(pending, groupId).onSuccess(0, null);
         } else if (isHere) {
-            turn.readHere(groupId, waiting(pending, groupId));
+            turn.readOnAnyReplica(groupId, waiting(pending, groupId));
         } else {
             pending.answer(notHere(groupId));
         }
@@ -443,7 +443,7 @@ final class Router {
 
     /**
      * Completes a request once its write has been applied or accepted by the leader, or once its read may be served.
-     * Called by {@link RequestCallback#done}.
+     * Called by {@link RequestCallback#onSuccess}.
      */
     void done(RequestCallback waiting, long index, Object reply) {
         PendingRequest pending = waiting.pending();
@@ -513,7 +513,7 @@ final class Router {
         waiting.pending().answer(answer);
     }
 
-    /** Converts a Raft failure to a rejection and sends it to the client. Called by {@link RequestCallback#failed}. */
+    /** Converts a Raft failure to a rejection and sends it to the client. Called by {@link RequestCallback#onFailure}. */
     void failed(RequestCallback waiting, CompletionCallback.Failure why) {
         int groupId = waiting.groupId();
         boolean write = changes(waiting.pending().request());
@@ -595,7 +595,7 @@ final class Router {
 
     private Response transfer(Request.TransferLeadership transfer) {
         int groupId = transfer.groupId();
-        if (!turn.groups().contains(groupId)) {
+        if (!turn.groupIds().contains(groupId)) {
             return notHere(groupId);
         }
         if (!newest.get().group(groupId).nodeIds().contains(transfer.toNodeId())) {
@@ -617,11 +617,11 @@ final class Router {
     private Response campaign(int groupId) {
         if (!self.settings().faults()) {
             return Core.obeysNoFaults(self.name());
-        } else if (!turn.groups().contains(groupId)) {
+        } else if (!turn.groupIds().contains(groupId)) {
             return notHere(groupId);
         }
         String message = "%s can't stand for election in %s now: only a follower that may vote can.";
-        return turn.campaign(groupId, nowMs)
+        return turn.forceElection(groupId, nowMs)
                 ? new Response.Ok()
                 : refused(Code.CONFLICT, message.formatted(self.name(), leaders.name(groupId)), 0);
     }

@@ -41,7 +41,7 @@ final class VersionFloorEnforcer {
             return;
         }
         groups.machines().forEach((groupId, machine) -> {
-            if (turn.isSettled(groupId) && machine.needsVersionFloor(floor) && groupsWithProposal.add(groupId)) {
+            if (turn.isLeaderReady(groupId) && machine.needsVersionFloor(floor) && groupsWithProposal.add(groupId)) {
                 propose(groupId);
             }
         });
@@ -50,12 +50,12 @@ final class VersionFloorEnforcer {
     private void propose(int groupId) {
         turn.propose(groupId, new VersionFloorCommand(floor).encode(), new CompletionCallback() {
             @Override
-            public void done(long index, Object reply) {
+            public void onSuccess(long index, Object reply) {
                 groupsWithProposal.remove(groupId);
             }
 
             @Override
-            public void failed(Failure why) {
+            public void onFailure(Failure why) {
                 groupsWithProposal.remove(groupId);
             }
         });

@@ -440,7 +440,7 @@ public final class KvMachine implements StateMachine {
         return page.hasMore()
                         && page.count
                                 == 0 // Clients continue after the last row of a page, so an unfinished scan without
-                                     // rows cannot be returned as a page.
+                // rows cannot be returned as a page.
                 ? new Response.Counted(0, page.next, shard.version, groupId, lastApplied)
                 : new Response.Page(page.found, page.hasMore(), shard.version, groupId, lastApplied);
     }
@@ -700,12 +700,12 @@ public final class KvMachine implements StateMachine {
     }
 
     @Override
-    public Source openSnapshot() {
+    public SnapshotSource openSnapshot() {
         return tables.openSnapshot();
     }
 
     @Override
-    public Sink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
+    public SnapshotSink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
         return tables.receiveSnapshot(lastIncludedIndex, lastIncludedTerm);
     }
 }

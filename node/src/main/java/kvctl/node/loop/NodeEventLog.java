@@ -80,7 +80,7 @@ public final class NodeEventLog implements Outbox {
         boolean leads = now.role() == RaftStatus.Role.LEADER;
         boolean stands = another && now.votedFor() == self;
         if (led && (another || !leads)) {
-            boolean removed = !now.members().votes(self);
+            boolean removed = !now.members().hasVoterOn(self);
             String why = removed ? "removed" : another && !stands ? "newer-term" : "no-majority";
             add("steps-down", now.groupId(), before.currentTerm(), 0, 0, why);
         }

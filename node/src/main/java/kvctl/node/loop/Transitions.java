@@ -87,19 +87,19 @@ final class Transitions {
                 now.firstLogIndex(),
                 now.lastLogIndex(),
                 now.lastApplied(),
-                now.forgetful() ? ", copies its data again before it votes" : "");
+                now.recovering() ? ", copies its data again before it votes" : "");
     }
 
     private boolean changed(String group, RaftStatus before, RaftStatus now) {
-        if (before.forgetful() && !now.forgetful()) {
+        if (before.recovering() && !now.recovering()) {
             LOG.info("{}: has caught up and votes again", group);
         }
-        if (now.contradictedBy() != 0 && before.contradictedBy() == 0) {
+        if (now.divergentLeaderId() != 0 && before.divergentLeaderId() == 0) {
             LOG.warn(
                     "{}: the leader {} has other entries than those committed here, so this node does not follow it: "
                             + "one of the two was restored from an older disk",
                     group,
-                    core.nodeName(now.contradictedBy()));
+                    core.nodeName(now.divergentLeaderId()));
         }
         if (now.firstLogIndex() > before.firstLogIndex()) {
             metrics.happened(Metrics.Event.LOG_CUT);

@@ -17,7 +17,7 @@ import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
 
 /**
- * Changes the Raft membership of the groups that this node leads, one step at a time ({@link Members#stepTowards}),
+ * Changes the Raft membership of the groups that this node leads, one step at a time ({@link Members#nextStepToward}),
  * until it matches the desired membership. The next step depends only on the desired membership and the group's own
  * log, so a new leader can take over at any time. The controller is notified when a change is complete
  * ({@link ControlMessage.Placed}), and only then are the removed replicas deleted.
@@ -29,10 +29,10 @@ public final class Membership {
 
     private static final CompletionCallback NOBODY = new CompletionCallback() {
         @Override
-        public void done(long index, Object reply) {}
+        public void onSuccess(long index, Object reply) {}
 
         @Override
-        public void failed(Failure why) {
+        public void onFailure(Failure why) {
             // Nothing to do: the group's leader, whichever node that is by then, checks the membership again.
         }
     };
@@ -102,14 +102,14 @@ public final class Membership {
         if (now.isJoint() || status.membersIndex() > status.commitIndex()) {
             return;
         }
-        Members next = now.stepTowards(replicas.members());
+        Members next = now.nextStepToward(replicas.members());
         if (next.equals(now)) {
             tell(new ControlMessage.Placed(groupId, replicas.since(), nodeId));
             return;
         }
-        Set<MembershipRisk> risks = turn.risks(groupId, members -> next, nowMs);
-        if (!risks.contains(MembershipRisk.BEHIND) && !risks.contains(MembershipRisk.SILENT)) {
-            turn.change(groupId, members -> next, NOBODY, nowMs);
+        Set<MembershipRisk> risks = turn.assessRisks(groupId, members -> next, nowMs);
+        if (!risks.contains(MembershipRisk.NEW_VOTER_LAGGING) && !risks.contains(MembershipRisk.QUORUM_UNRESPONSIVE)) {
+            turn.changeMembers(groupId, members -> next, NOBODY, nowMs);
         }
     }
 

@@ -146,7 +146,7 @@ final class MigrationSource {
      */
     private void stamp(Step step) {
         ShardClocks clocks = machines.get(step.groupId()).clocks();
-        if (clocks.isTimed(step.shardId()) && turn.isSettled(step.groupId())) {
+        if (clocks.isTimed(step.shardId()) && turn.isLeaderReady(step.groupId())) {
             steps.propose(step, clocks.tick(step.shardId(), 1), () -> {});
         }
     }

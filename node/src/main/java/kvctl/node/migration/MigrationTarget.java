@@ -222,14 +222,14 @@ final class MigrationTarget {
         pulling.waitsFor = "";
         turn.propose(step.groupId(), KvMachine.install(chunk, fromGroupId), new CompletionCallback() {
             @Override
-            public void done(long index, Object reply) {
+            public void onSuccess(long index, Object reply) {
                 pulling.installing = false;
                 pulling.nextMs = steps.nowMs();
                 steps.wakeBy(steps.nowMs());
             }
 
             @Override
-            public void failed(Failure why) {
+            public void onFailure(Failure why) {
                 pulling.installing = false;
                 pulling.nextMs = steps.nowMs() + ProposalTracker.AGAIN_MS;
                 steps.wakeBy(pulling.nextMs);

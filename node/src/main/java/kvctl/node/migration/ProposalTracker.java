@@ -86,14 +86,14 @@ final class ProposalTracker {
     void propose(Step step, byte[] command, Runnable then) {
         turn.propose(step.groupId(), command, new CompletionCallback() {
             @Override
-            public void done(long index, Object reply) {
+            public void onSuccess(long index, Object reply) {
                 proposed.remove(step);
                 wakeBy(nowMs);
                 then.run();
             }
 
             @Override
-            public void failed(Failure why) {
+            public void onFailure(Failure why) {
                 // Nothing to do: after the retry delay, the group's leader at that time proposes the step again.
             }
         });

@@ -58,8 +58,8 @@ public final class PeerCodec {
             out.u8(APPEND_ENTRIES_REPLY);
             numbers(out, m.term(), m.matchIndex(), m.conflictTerm(), m.conflictIndex(), m.round());
             out.bool(m.success());
-            out.bool(m.counts());
-            number(out, m.refusesVotesMs());
+            out.bool(m.countsInQuorum());
+            number(out, m.voteRefusalMs());
         } else if (message instanceof PreVote m) {
             out.u8(PRE_VOTE);
             numbers(out, m.term(), m.candidateId(), m.lastLogIndex(), m.lastLogTerm());
@@ -81,7 +81,7 @@ public final class PeerCodec {
         } else if (message instanceof InstallSnapshotReply m) {
             out.u8(INSTALL_SNAPSHOT_REPLY);
             numbers(out, m.term(), m.transferId(), m.nextOffset(), m.round());
-            out.bool(m.counts());
+            out.bool(m.countsInQuorum());
         } else if (message instanceof TimeoutNow m) {
             out.u8(TIMEOUT_NOW);
             numbers(out, m.term(), m.leaderId(), m.lastLogIndex());
@@ -189,7 +189,7 @@ public final class PeerCodec {
 
     private static Entry.Kind entryKind(BytesReader in) throws ProtocolException {
         try {
-            return Entry.Kind.of(in.u8());
+            return Entry.Kind.fromCode(in.u8());
         } catch (IllegalArgumentException e) {
             throw new ProtocolException(e.getMessage());
         }

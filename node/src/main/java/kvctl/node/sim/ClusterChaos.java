@@ -14,7 +14,7 @@ import kvctl.node.core.ReplicaClock;
 import kvctl.node.sim.Coverage.Operation;
 import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
-import kvctl.sim.Chaos;
+import kvctl.sim.ChaosInjector;
 import kvctl.sim.Fault;
 import kvctl.sim.FaultSchedule;
 import kvctl.sim.LinkFaults;
@@ -25,10 +25,10 @@ import kvctl.storage.MemoryDisk;
 
 /**
  * Injects cluster-level faults into a simulated cluster. It reconfigures the cluster and partitions clients at the
- * rates given by a {@link ShardSwarm}, while {@link Chaos} injects faults into the nodes. At the end of the run it
+ * rates given by a {@link ShardSwarm}, while {@link ChaosInjector} injects faults into the nodes. At the end of the run it
  * removes all faults.
  */
-final class ClusterChaos implements Chaos.Target {
+final class ClusterChaos implements ChaosInjector.Target {
     /**
      * Number of groups at which a planned join is replaced by a leave. The limit is raised to the initial group count
      * plus one if that is larger.
@@ -47,7 +47,7 @@ final class ClusterChaos implements Chaos.Target {
     private final Simulation simulation;
     private final ShardSwarm swarm;
     private final CoverageTracker underway;
-    private final Chaos chaos;
+    private final ChaosInjector chaos;
     private final RandomGenerator random;
     private final List<KvCluster.Client> administrators = new ArrayList<>();
     private final List<Made> made = new ArrayList<>();
@@ -62,15 +62,15 @@ final class ClusterChaos implements Chaos.Target {
      *
      * @param replay the recorded fault schedule to replay, or null to generate random faults from the seed
      */
-    ClusterChaos(KvCluster cluster, ShardSwarm swarm, Chaos.Again again) {
+    ClusterChaos(KvCluster cluster, ShardSwarm swarm, ChaosInjector.Replay again) {
         this.cluster = cluster;
         this.simulation = cluster.simulation();
         this.swarm = swarm;
         this.underway = cluster.underway();
-        this.chaos = new Chaos(simulation, this, swarm.links(), swarm.faults(), again);
-        chaos.watch(underway);
+        this.chaos = new ChaosInjector(simulation, this, swarm.links(), swarm.faults(), again);
+        chaos.setListener(underway);
         cluster.checks().onChange(this::endChanges);
-        this.random = simulation.random("changes");
+        this.random = simulation.newRandom("changes");
         this.joined = swarm.groups();
         administrators.add(cluster.client());
         administrators.add(cluster.client());
@@ -78,33 +78,33 @@ final class ClusterChaos implements Chaos.Target {
 
     /** Returns the number of faults injected so far, excluding link faults. */
     int count() {
-        return chaos.count();
+        return chaos.faultCount();
     }
 
     /** Returns the schedule of all faults and admin requests issued so far. */
     FaultSchedule timetable() {
-        return chaos.timetable();
+        return chaos.schedule();
     }
 
     /** Gives every node its own clock offset and drift. Must be called before the nodes start. */
     void setClocks() {
-        chaos.setClocks();
+        chaos.randomizeClocks();
     }
 
     void begin() {
-        chaos.begin();
+        chaos.start();
         setClientLinks();
-        chaos.every(swarm.changeMs(), this::change);
-        chaos.every(swarm.steerMs(), this::steer);
-        chaos.every(swarm.clientCutMs(), this::cutClient);
-        RandomGenerator disks = simulation.random("full disks");
-        chaos.every(disks, disks.nextInt(3) == 0 ? swarm.clientCutMs() : 0, () -> fillDisk(disks));
+        chaos.injectPeriodically(swarm.changeMs(), this::change);
+        chaos.injectPeriodically(swarm.steerMs(), this::steer);
+        chaos.injectPeriodically(swarm.clientCutMs(), this::cutClient);
+        RandomGenerator disks = simulation.newRandom("full disks");
+        chaos.injectPeriodically(disks, disks.nextInt(3) == 0 ? swarm.clientCutMs() : 0, () -> fillDisk(disks));
     }
 
-    /** Starts injecting forward clock jumps, in half of all seeds. Must be called after {@link #start}. */
+    /** Starts injecting forward clock jumps, in half of all seeds. Must be called after {@link #startIfDown}. */
     void beginJumps() {
-        RandomGenerator clocks = simulation.random("jumps");
-        chaos.every(clocks, clocks.nextBoolean() ? JUMP_EVERY_MS : 0, () -> jumpClock(clocks));
+        RandomGenerator clocks = simulation.newRandom("jumps");
+        chaos.injectPeriodically(clocks, clocks.nextBoolean() ? JUMP_EVERY_MS : 0, () -> jumpClock(clocks));
     }
 
     /** Returns the clock jumps injected so far. */
@@ -116,20 +116,21 @@ final class ClusterChaos implements Chaos.Target {
         int nodeId = dice.nextInt(1, nodeIds().size() + 1);
         // Replicas cap a clock step at this value, so a longer jump would have no further effect.
         long ms = dice.nextLong(1, ReplicaClock.LONGEST_STEP_MS + 1);
-        return Fault.endless(Fault.Kind.CLOCK, "clock of %s jumps %d ms ahead".formatted(name(nodeId), ms), on -> {
-            long nowNs = of(on).simulation().nowUs() * 1000;
-            ((ClusterChaos) on).jumps.add(new TxnHistory.Jump(nowNs, nowNs, ms));
-            on.process(nodeId).jump(ms);
-            return Fault.NO_END;
-        });
+        return Fault.withoutRepair(
+                Fault.Kind.CLOCK, "clock of %s jumps %d ms ahead".formatted(name(nodeId), ms), on -> {
+                    long nowNs = of(on).simulation().nowUs() * 1000;
+                    ((ClusterChaos) on).jumps.add(new TxnHistory.Jump(nowNs, nowNs, ms));
+                    on.process(nodeId).advanceClock(ms);
+                    return Fault.NO_REPAIR;
+                });
     }
 
     private void setClientLinks() {
-        boolean drops = chaos.stands(
+        boolean drops = chaos.registerPermanentFault(
                 Fault.Kind.CLIENT_DROP,
                 swarm.clientLoss() > 0,
                 "clients: a request or answer in %.0f breaks their connection".formatted(1 / swarm.clientLoss()));
-        boolean delays = chaos.stands(
+        boolean delays = chaos.registerPermanentFault(
                 Fault.Kind.CLIENT_DELAY,
                 swarm.clientDelayMs() >= CLIENT_DELAY_MS,
                 "clients: requests and answers are some " + swarm.clientDelayMs() + " ms on their way");
@@ -144,7 +145,7 @@ final class ClusterChaos implements Chaos.Target {
         cluster.healLinks();
         cluster.servers().forEach(server -> server.disk().room(Long.MAX_VALUE));
         freeMoves();
-        chaos.end();
+        chaos.stopAndHeal();
         underway.end();
     }
 
@@ -156,7 +157,7 @@ final class ClusterChaos implements Chaos.Target {
         if (!cluster.map().steering().equals(ShardMap.Steering.FREE)) {
             administrators.get(0).kv().steerMovesAsync(false, 0);
         }
-        simulation.after(100_000, this::freeMoves);
+        simulation.schedule(100_000, this::freeMoves);
     }
 
     // --- configuration changes ---
@@ -205,9 +206,9 @@ final class ClusterChaos implements Chaos.Target {
     }
 
     private static Fault asked(String text, Consumer<ClusterChaos> what) {
-        return Fault.endless(Fault.Kind.ASKED, text, on -> {
+        return Fault.withoutRepair(Fault.Kind.ASKED, text, on -> {
             what.accept((ClusterChaos) on);
-            return Fault.NO_END;
+            return Fault.NO_REPAIR;
         });
     }
 
@@ -215,7 +216,7 @@ final class ClusterChaos implements Chaos.Target {
         if (change instanceof Change.Join join) {
             return "join "
                     + join.groups().stream()
-                            .map(group -> group.name() + " on " + chaos.names(group.nodeIds()))
+                            .map(group -> group.name() + " on " + chaos.formatNodeNames(group.nodeIds()))
                             .collect(Collectors.joining(", "));
         } else if (change instanceof Change.Leave leave) {
             return "leave " + String.join(", ", leave.groups());
@@ -247,7 +248,7 @@ final class ClusterChaos implements Chaos.Target {
     }
 
     private Change.NewGroup newGroup() {
-        List<Integer> nodes = chaos.shuffled();
+        List<Integer> nodes = chaos.shuffledNodeIds();
         int size = random.nextInt(4) == 0 ? 1 : 3;
         return new Change.NewGroup("g" + ++joined, nodes.subList(0, size), 1 + random.nextInt(2));
     }
@@ -266,17 +267,17 @@ final class ClusterChaos implements Chaos.Target {
 
     private Fault cutClient() {
         int number = random.nextInt(cluster.clients().size());
-        List<Integer> order = chaos.shuffled();
+        List<Integer> order = chaos.shuffledNodeIds();
         Set<Integer> from = new TreeSet<>(order.subList(0, 1 + random.nextInt(order.size())));
-        String text = "client " + number + " is cut from " + chaos.names(List.copyOf(from));
-        return Fault.of(Fault.Kind.CLIENT_CUT, text, Fault.about(CLIENT_CUT_MS), on -> {
+        String text = "client " + number + " is cut from " + chaos.formatNodeNames(List.copyOf(from));
+        return Fault.of(Fault.Kind.CLIENT_CUT, text, Fault.randomDuration(CLIENT_CUT_MS), on -> {
             SimTransport client = of(on).clients().get(number).transport();
             client.cutFrom(from);
             return () -> client.cutFrom(Set.of());
         });
     }
 
-    private static KvCluster of(Chaos.Target on) {
+    private static KvCluster of(ChaosInjector.Target on) {
         return ((ClusterChaos) on).cluster;
     }
 
@@ -299,7 +300,7 @@ final class ClusterChaos implements Chaos.Target {
 
     /** Returns the leader of a randomly chosen group, or 0 if that group has none. */
     @Override
-    public int leader(RandomGenerator dice) {
+    public int findLeader(RandomGenerator dice) {
         return cluster.leader(anyGroup(dice).groupId());
     }
 
@@ -314,13 +315,13 @@ final class ClusterChaos implements Chaos.Target {
     }
 
     @Override
-    public Fault rollBack(int nodeId, RandomGenerator dice) {
+    public Fault createRollbackFault(int nodeId, RandomGenerator dice) {
         if (!mayForget(nodeId)) {
             return null;
         }
         int commits = 1 + dice.nextInt(10);
         String text = "kill %s, and its disk comes back %d commits older".formatted(name(nodeId), commits);
-        Fault.Part part = Chaos.down(nodeId, on -> {
+        Fault.Step part = ChaosInjector.downtimeStep(nodeId, on -> {
             boolean may = ((ClusterChaos) on).mayForget(nodeId);
             if (may) {
                 of(on).server(nodeId).forget(commits);
@@ -341,7 +342,7 @@ final class ClusterChaos implements Chaos.Target {
     }
 
     private String name(int nodeId) {
-        return chaos.names(List.of(nodeId));
+        return chaos.formatNodeNames(List.of(nodeId));
     }
 
     /**
@@ -350,25 +351,25 @@ final class ClusterChaos implements Chaos.Target {
      * storage is checked too.
      */
     private boolean mayBeForgetful(SimServer server) {
-        return !server.up()
+        return !server.isUp()
                 || cluster.map().groups().stream()
                         .anyMatch(group -> server.storage().isForgetful(group.groupId()))
                 || server.core().groups().stream()
-                        .anyMatch(groupId -> server.core().status(groupId).forgetful());
+                        .anyMatch(groupId -> server.core().status(groupId).recovering());
     }
 
     @Override
-    public Fault breakDisk(int nodeId, RandomGenerator dice) {
+    public Fault createDiskErrorFault(int nodeId, RandomGenerator dice) {
         int n = 1 + dice.nextInt(20);
         boolean write = dice.nextBoolean();
         String text = "disk of %s fails at %s %d from now".formatted(name(nodeId), write ? "write" : "sync", n);
-        return Fault.endless(Fault.Kind.DISK_ERROR, text, on -> {
+        return Fault.withoutRepair(Fault.Kind.DISK_ERROR, text, on -> {
             if (write) {
                 of(on).server(nodeId).disk().failWrite(n);
             } else {
                 of(on).server(nodeId).disk().failSync(n);
             }
-            return Fault.NO_END;
+            return Fault.NO_REPAIR;
         });
     }
 
@@ -389,12 +390,12 @@ final class ClusterChaos implements Chaos.Target {
     }
 
     @Override
-    public void diskLatency(int nodeId, long meanUs) {
+    public void setDiskLatency(int nodeId, long meanUs) {
         cluster.server(nodeId).diskLatency(meanUs == 0 ? USUAL_DISK_US : meanUs);
     }
 
     @Override
-    public Fault transfer(RandomGenerator dice) {
+    public Fault createLeaderTransfer(RandomGenerator dice) {
         ShardMap.Group group = anyGroup(dice);
         int to = group.nodeIds().get(dice.nextInt(group.nodeIds().size()));
         return asked(

@@ -5,9 +5,9 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
-import kvctl.sim.Chaos;
+import kvctl.sim.ChaosInjector;
 import kvctl.sim.FaultSchedule;
-import kvctl.sim.Outcome;
+import kvctl.sim.SeedResult;
 import kvctl.sim.Simulation;
 
 /**
@@ -83,13 +83,14 @@ public final class ClusterRun {
     private ClusterRun(Options options, FaultSchedule again) {
         this.options = options;
         this.simulation = new Simulation(options.seed());
-        this.swarm = ShardSwarm.draw(simulation.random("swarm"), options.shape());
+        this.swarm = ShardSwarm.draw(simulation.newRandom("swarm"), options.shape());
         this.cluster = new KvCluster(simulation, swarm.topology(), swarm.pace(), true);
         cluster.clientTimeout(swarm.patienceMs());
         this.load =
-                new Load(cluster, swarm.load()).readingAtNodes(swarm.faults().leasesHold());
+                new Load(cluster, swarm.load()).readingAtNodes(swarm.faults().areLeasesSafe());
         this.txns = options.txn() ? new TxnLoad(cluster, swarm, load.clients()) : null;
-        this.chaos = new ClusterChaos(cluster, swarm, again == null ? null : new Chaos.Again(again, options.only()));
+        this.chaos = new ClusterChaos(
+                cluster, swarm, again == null ? null : new ChaosInjector.Replay(again, options.only()));
     }
 
     private static ClusterRun of(Options options) {
@@ -111,7 +112,7 @@ public final class ClusterRun {
      * Runs a seed with a cluster size that the seed chooses. If the run fails, the outcome includes the end of the
      * trace.
      */
-    public static Outcome run(long seed) {
+    public static SeedResult run(long seed) {
         return run(Options.of(seed, ClusterSize.DRAWN), new Coverage());
     }
 
@@ -119,15 +120,15 @@ public final class ClusterRun {
      * Runs a seed and adds the pairs of operation and fault that overlapped to {@code coverage}. If the run fails, the
      * outcome includes the end of the trace.
      */
-    public static Outcome run(Options options, Coverage coverage) {
+    public static SeedResult run(Options options, Coverage coverage) {
         ClusterRun run = of(options);
-        Outcome outcome = run.run(0);
+        SeedResult outcome = run.run(0);
         coverage.add(run.cluster.underway());
-        return outcome.broken() == null ? outcome : recorded(options, REPORT_ROWS);
+        return outcome.violation() == null ? outcome : recorded(options, REPORT_ROWS);
     }
 
     /** Runs a seed and returns an outcome that includes the last {@code rows} rows of its trace. */
-    public static Outcome recorded(Options options, int rows) {
+    public static SeedResult recorded(Options options, int rows) {
         return of(options).run(rows);
     }
 
@@ -135,11 +136,11 @@ public final class ClusterRun {
      * Replays the faults that {@code options} selects from a schedule that was recorded with the same seed and cluster
      * size.
      */
-    static Outcome again(Options options, FaultSchedule timetable) {
+    static SeedResult again(Options options, FaultSchedule timetable) {
         return new ClusterRun(options, timetable).run(0);
     }
 
-    private Outcome run(int rows) {
+    private SeedResult run(int rows) {
         if (rows > 0) {
             cluster.recordTrace();
         }
@@ -151,11 +152,11 @@ public final class ClusterRun {
         } catch (RuleViolation broken) {
             breach = broken;
         }
-        return new Outcome(
+        return new SeedResult(
                 options.seed(),
                 swarm,
                 breach,
-                simulation.events(),
+                simulation.eventCount(),
                 simulation.nowUs() / 1000,
                 simulation.trace().hash(),
                 counts(),
@@ -163,16 +164,16 @@ public final class ClusterRun {
                 rows > 0 ? simulation.trace().tail(rows) : "");
     }
 
-    private List<Outcome.Count> counts() {
-        List<Outcome.Count> counts = new ArrayList<>();
-        counts.add(new Outcome.Count("configurations", cluster.checks().configurations()));
-        counts.add(new Outcome.Count("moves", cluster.checks().finishedMoves()));
+    private List<SeedResult.Counter> counts() {
+        List<SeedResult.Counter> counts = new ArrayList<>();
+        counts.add(new SeedResult.Counter("configurations", cluster.checks().configurations()));
+        counts.add(new SeedResult.Counter("moves", cluster.checks().finishedMoves()));
         if (txns == null) {
-            counts.add(new Outcome.Count("requests done", load.done()));
-            counts.add(new Outcome.Count("unknown", load.unknown()));
+            counts.add(new SeedResult.Counter("requests done", load.done()));
+            counts.add(new SeedResult.Counter("unknown", load.unknown()));
         }
-        counts.add(new Outcome.Count("faults", chaos.count()));
-        counts.addAll(txns == null ? List.of(new Outcome.Count("reads at nodes", load.atNodes())) : txns.counts());
+        counts.add(new SeedResult.Counter("faults", chaos.count()));
+        counts.addAll(txns == null ? List.of(new SeedResult.Counter("reads at nodes", load.atNodes())) : txns.counts());
         return counts;
     }
 
@@ -197,7 +198,7 @@ public final class ClusterRun {
             txns.stop();
         }
         chaos.end();
-        simulation.trace().comment(simulation.nowUs(), () -> "everything heals");
+        simulation.trace().addComment(simulation.nowUs(), () -> "everything heals");
         if (txns == null) {
             cluster.awaitQuiet(CONVERGE_MS);
         } else {

@@ -4,14 +4,14 @@ import java.util.HashMap;
 import java.util.Map;
 import kvctl.node.sim.Coverage.Operation;
 import kvctl.raft.Message;
-import kvctl.sim.Chaos;
+import kvctl.sim.ChaosInjector;
 import kvctl.sim.Fault;
 
 /**
  * Tracks which operations are in progress and which faults are active during one simulation run, and records every pair
  * that has overlapped so far.
  */
-final class CoverageTracker implements Chaos.Watcher {
+final class CoverageTracker implements ChaosInjector.FaultListener {
     private final int[] operations = new int[Operation.values().length];
     private final int[] faults = new int[Fault.Kind.values().length];
     private final Map<Long, Operation> shards = new HashMap<>();
@@ -44,14 +44,14 @@ final class CoverageTracker implements Chaos.Watcher {
      * recovered; see {@link #rollbackStarted}.
      */
     @Override
-    public void begins(Fault.Kind kind) {
+    public void onFaultStarted(Fault.Kind kind) {
         if (kind != Fault.Kind.ROLLBACK) {
             add(kind);
         }
     }
 
     @Override
-    public void ends(Fault.Kind kind) {
+    public void onFaultEnded(Fault.Kind kind) {
         if (kind != Fault.Kind.ROLLBACK) {
             remove(kind);
         }

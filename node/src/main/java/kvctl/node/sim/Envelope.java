@@ -56,7 +56,7 @@ record Envelope(int groupId, byte[] bytes, Object what) implements SimNetwork.Pa
     }
 
     @Override
-    public void flipped(RandomGenerator dice) {
+    public void checkBitFlipIsDetected(RandomGenerator dice) {
         BytesWriter out = new BytesWriter();
         Frames.write(out, new Frame.Peer(new BytesReader(bytes)));
         byte[] frame = out.toBytes();
@@ -81,7 +81,7 @@ record Envelope(int groupId, byte[] bytes, Object what) implements SimNetwork.Pa
     }
 
     @Override
-    public String text() {
+    public String describe() {
         String text = (groupId < 0 ? "" : "g" + groupId + " ") + what;
         return text.length() <= TEXT_CHARS ? text : text.substring(0, TEXT_CHARS) + "...";
     }

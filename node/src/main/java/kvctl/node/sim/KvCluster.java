@@ -123,7 +123,7 @@ public final class KvCluster {
 
     private void receive(int from, int to, Envelope envelope) {
         SimServer server = servers.get(to);
-        if (server.up() && server.talksTo(servers.get(from))) {
+        if (server.isUp() && server.talksTo(servers.get(from))) {
             server.receive(from, envelope);
         }
     }
@@ -136,7 +136,7 @@ public final class KvCluster {
         public void stepped(SimServer server) {
             checks.stepped(server);
             if (!lost.isEmpty() && lost.remove(server.nodeId())) {
-                underway.ends(Fault.Kind.LOST_WRITES);
+                underway.onFaultEnded(Fault.Kind.LOST_WRITES);
             }
             if (recovering.contains(server.nodeId())
                     && server.storage().groups().stream().noneMatch(server.storage()::isForgetful)) {
@@ -148,7 +148,7 @@ public final class KvCluster {
         @Override
         public void crashed(SimServer server, int lostTasks) {
             if (lostTasks > 0 && lost.add(server.nodeId())) {
-                underway.begins(Fault.Kind.LOST_WRITES);
+                underway.onFaultStarted(Fault.Kind.LOST_WRITES);
             }
         }
 
@@ -268,16 +268,16 @@ public final class KvCluster {
 
     /** Enables recording of the simulation trace as text. */
     public KvCluster recordTrace() {
-        simulation.trace().record(servers.size(), this::stateOf);
+        simulation.trace().startRecording(servers.size(), this::stateOf);
         return this;
     }
 
     private String stateOf(int nodeId) {
         SimServer server = servers.get(nodeId);
-        if (!server.up() || server.core() == null) {
+        if (!server.isUp() || server.core() == null) {
             return "down";
         }
-        StringBuilder text = new StringBuilder(server.paused() ? "zzz " : "");
+        StringBuilder text = new StringBuilder(server.isPaused() ? "zzz " : "");
         for (int groupId : server.core().groups()) {
             RaftStatus status = server.core().status(groupId);
             text.append(groupId).append("fpcL".charAt(status.role().ordinal())).append(status.lastApplied());
@@ -289,18 +289,18 @@ public final class KvCluster {
     // --- process control ---
 
     public KvCluster startAll() {
-        servers.values().stream().filter(server -> !server.up()).forEach(SimServer::start);
+        servers.values().stream().filter(server -> !server.isUp()).forEach(SimServer::start);
         return this;
     }
 
     public void crash(int nodeId) {
-        if (servers.get(nodeId).up()) {
+        if (servers.get(nodeId).isUp()) {
             servers.get(nodeId).crash();
         }
     }
 
     public void start(int nodeId) {
-        if (!servers.get(nodeId).up()) {
+        if (!servers.get(nodeId).isUp()) {
             servers.get(nodeId).start();
         }
     }
@@ -309,7 +309,7 @@ public final class KvCluster {
 
     /** Removes all partitions and link faults, both between nodes and between clients and nodes. */
     void healLinks() {
-        network.faults(LinkFaults.NONE);
+        network.setFaults(LinkFaults.NONE);
         network.healAll();
         clients.forEach(client -> {
             client.transport().faults(LinkFaults.NONE);
@@ -349,7 +349,7 @@ public final class KvCluster {
         int leader = 0;
         long term = -1;
         for (SimServer server : servers.values()) {
-            if (server.runs() && server.core().groups().contains(groupId)) {
+            if (server.isRunning() && server.core().groups().contains(groupId)) {
                 RaftStatus status = server.core().status(groupId);
                 if (status.role() == RaftStatus.Role.LEADER && status.currentTerm() > term) {
                     leader = server.nodeId();
@@ -367,7 +367,7 @@ public final class KvCluster {
     KvMachine newest(int shard) {
         KvMachine newest = null;
         for (SimServer server : servers.values()) {
-            for (int groupId : server.up() ? server.core().groups() : List.<Integer>of()) {
+            for (int groupId : server.isUp() ? server.core().groups() : List.<Integer>of()) {
                 KvMachine machine =
                         groupId == ShardMap.CONTROLLER ? null : server.core().machine(groupId);
                 if (machine != null
@@ -436,7 +436,7 @@ public final class KvCluster {
         await(
                 "members",
                 () -> servers.values().stream()
-                        .filter(server -> server.runs() && server.core().controller() != null)
+                        .filter(server -> server.isRunning() && server.core().controller() != null)
                         .anyMatch(server -> server.core().controller().roster().isDone()
                                 && server.core().controller().map().revision() == map().revision()),
                 limitMs);
@@ -475,7 +475,7 @@ public final class KvCluster {
             }
         }
         for (SimServer server : servers.values()) {
-            if (!server.runs() || server.core().map().revision() != map.revision() || !holdsWhatItShould(server)) {
+            if (!server.isRunning() || server.core().map().revision() != map.revision() || !holdsWhatItShould(server)) {
                 return false;
             }
         }
@@ -502,7 +502,7 @@ public final class KvCluster {
         for (int nodeId : group.nodeIds()) {
             Core core = servers.get(nodeId).core();
             RaftStatus status = core.status(group.groupId());
-            if (status.forgetful()
+            if (status.recovering()
                     || status.lastApplied() != status.lastLogIndex()
                     || applied >= 0 && applied != status.lastApplied()) {
                 return false;
@@ -585,7 +585,7 @@ public final class KvCluster {
     /** Returns the total number of bytes stored by all nodes that are up. */
     public long diskBytes() {
         return servers.values().stream()
-                .filter(SimServer::up)
+                .filter(SimServer::isUp)
                 .mapToLong(server -> server.storage().usage().bytes())
                 .sum();
     }
@@ -598,7 +598,7 @@ public final class KvCluster {
         text.append(", ").append(map.moves()).append(" moves left");
         for (SimServer server : servers.values()) {
             text.append("\n    n").append(server.nodeId()).append(' ').append(stateOf(server.nodeId()));
-            if (server.up()) {
+            if (server.isUp()) {
                 text.append("map ").append(server.core().map().revision());
                 text.append(" stored ").append(server.storage().groups());
             }

@@ -62,7 +62,7 @@ public final class Load {
     public Load(KvCluster cluster, Options options) {
         this.cluster = cluster;
         this.options = options;
-        this.dice = cluster.simulation().random("load");
+        this.dice = cluster.simulation().newRandom("load");
         this.recorder = new Recorder(() -> cluster.simulation().nowUs() * 1000);
         for (int i = 0; i < options.clients(); i++) {
             clients.add(cluster.client());
@@ -135,8 +135,8 @@ public final class Load {
     }
 
     private void goOn(KvCluster.Client client, int process, int ofRound) {
-        long thinkUs = Simulation.exponential(dice, options.thinkMs() * 1000);
-        cluster.simulation().after(thinkUs, () -> {
+        long thinkUs = Simulation.sampleExponential(dice, options.thinkMs() * 1000);
+        cluster.simulation().schedule(thinkUs, () -> {
             if (ofRound == round) {
                 next(client, process);
             }

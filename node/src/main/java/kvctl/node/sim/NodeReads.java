@@ -50,7 +50,7 @@ final class NodeReads {
      */
     NodeReads(KvCluster cluster, boolean leases) {
         this.cluster = cluster;
-        this.dice = cluster.simulation().random("reads at nodes");
+        this.dice = cluster.simulation().newRandom("reads at nodes");
         this.leases = leases;
     }
 
@@ -90,8 +90,8 @@ final class NodeReads {
                 then.run();
             }
         };
-        cluster.simulation().after(PATIENCE_MS * 1000, once);
-        if (!server.up()) {
+        cluster.simulation().schedule(PATIENCE_MS * 1000, once);
+        if (!server.isUp()) {
             return;
         }
         Request request = new Request.ReadAs(new Request.Get(Load.bytes(key)), wanted);
@@ -103,7 +103,7 @@ final class NodeReads {
                         if (!isOver[0]) {
                             took(clientId, wanted, response, kvctl.check.Call.get(process, key, startNs));
                         }
-                        cluster.simulation().after(0, once);
+                        cluster.simulation().schedule(0, once);
                     }
                 },
                 0,
@@ -142,7 +142,7 @@ final class NodeReads {
     }
 
     private static boolean believesToLead(SimServer server, int groupId) {
-        return server.up()
+        return server.isUp()
                 && server.core().groups().contains(groupId)
                 && server.core().status(groupId).role() == RaftStatus.Role.LEADER;
     }

@@ -6,7 +6,7 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 import kvctl.sim.DeltaDebugger;
 import kvctl.sim.FaultSchedule;
-import kvctl.sim.Outcome;
+import kvctl.sim.SeedResult;
 
 /**
  * Shrinks the fault schedule of a failing seed, and holds the result: the smallest set of faults found with which the
@@ -19,7 +19,8 @@ import kvctl.sim.Outcome;
  * @param isMinimal whether omitting any single remaining fault makes the violation of that rule disappear
  * @param outcome the outcome of a run with only the remaining faults, including the end of its trace
  */
-public record ScheduleShrinker(List<FaultSchedule.Row> faults, int of, int runs, boolean isMinimal, Outcome outcome) {
+public record ScheduleShrinker(
+        List<FaultSchedule.InjectedFault> faults, int of, int runs, boolean isMinimal, SeedResult outcome) {
     private static final int ROWS = 40;
 
     /**
@@ -32,13 +33,13 @@ public record ScheduleShrinker(List<FaultSchedule.Row> faults, int of, int runs,
      *     bug in the simulator
      */
     public static ScheduleShrinker of(ClusterRun.Options options, int runsMax, BooleanSupplier stop) {
-        Outcome first = ClusterRun.run(options, new Coverage());
-        if (!(first.broken() instanceof RuleViolation breach)) {
+        SeedResult first = ClusterRun.run(options, new Coverage());
+        if (!(first.violation() instanceof RuleViolation breach)) {
             return null;
         }
         FaultSchedule timetable = ClusterRun.timetable(options);
         List<Integer> all = new ArrayList<>();
-        for (FaultSchedule.Row row : timetable.rows()) {
+        for (FaultSchedule.InjectedFault row : timetable.injectedFaults()) {
             if (options.only() == null || options.only().contains(row.number())) {
                 all.add(row.number());
             }
@@ -46,19 +47,20 @@ public record ScheduleShrinker(List<FaultSchedule.Row> faults, int of, int runs,
         if (!breaks(options.only(all), timetable, breach.rule())) {
             throw new IllegalStateException("seed " + options.seed() + " breaks nothing when it is done again");
         }
-        DeltaDebugger fewest = DeltaDebugger.of(
+        DeltaDebugger fewest = DeltaDebugger.minimize(
                 all, kept -> !stop.getAsBoolean() && breaks(options.only(kept), timetable, breach.rule()), runsMax);
-        Set<Integer> left = Set.copyOf(fewest.left());
-        List<FaultSchedule.Row> faults = timetable.rows().stream()
+        Set<Integer> left = Set.copyOf(fewest.remaining());
+        List<FaultSchedule.InjectedFault> faults = timetable.injectedFaults().stream()
                 .filter(row -> left.contains(row.number()))
                 .toList();
         boolean isMinimal = fewest.isMinimal() && !stop.getAsBoolean();
         return new ScheduleShrinker(
-                faults, all.size(), fewest.tries(), isMinimal, ClusterRun.recorded(options.only(left), ROWS));
+                faults, all.size(), fewest.attempts(), isMinimal, ClusterRun.recorded(options.only(left), ROWS));
     }
 
     private static boolean breaks(ClusterRun.Options options, FaultSchedule timetable, Rule rule) {
-        return ClusterRun.again(options, timetable).broken() instanceof RuleViolation breach && breach.rule() == rule;
+        return ClusterRun.again(options, timetable).violation() instanceof RuleViolation breach
+                && breach.rule() == rule;
     }
 
     /** Returns a readable report with the remaining faults, the violated rule and the command that replays the run. */
@@ -74,9 +76,9 @@ public record ScheduleShrinker(List<FaultSchedule.Row> faults, int of, int runs,
         text.append(isMinimal ? "; none of them can be left out" : "; not searched to the end");
         faults.forEach(row -> text.append("\n  ").append(row));
         return text.append("\n  breaks   ")
-                .append(outcome.broken().getMessage().lines().findFirst().orElse(""))
+                .append(outcome.violation().getMessage().lines().findFirst().orElse(""))
                 .append("\n  again    ")
-                .append(outcome.again())
+                .append(outcome.rerunCommand())
                 .append(outcome.seed())
                 .toString();
     }

@@ -12,7 +12,7 @@ import kvctl.sim.SwarmRandom;
 
 /**
  * The randomized test parameters that one seed chooses for a simulated cluster (swarm testing): its size, migration
- * limits, workload and configuration changes, and the faults that {@link kvctl.sim.Chaos} injects. Rates are given as
+ * limits, workload and configuration changes, and the faults that {@link kvctl.sim.ChaosInjector} injects. Rates are given as
  * mean intervals in virtual milliseconds, where 0 disables the event. The component names appear in failure reports.
  *
  * @param nodes number of nodes
@@ -70,15 +70,15 @@ public record ShardSwarm(
                 Math.max(shape.groups(), dice.oneOf(2, 5, 8)),
                 dice.oneOf(1_500, 2_500, 4_000),
                 dice.oneOf(4, 20, 100, 10_000),
-                LinkFaults.draw(dice),
-                FaultRates.draw(dice),
-                dice.maybe(0.05),
+                LinkFaults.generate(dice),
+                FaultRates.generate(dice),
+                dice.zeroOrUpTo(0.05),
                 dice.oneOf(0, 1, 10),
                 dice.oneOf(150, 400, 1_000),
-                dice.maybeOneOf(700),
-                dice.maybeOneOf(500),
+                dice.zeroOrOneOf(700),
+                dice.zeroOrOneOf(500),
                 new Load.Options(
-                        1 + random.nextInt(4), dice.oneOf(2, 8, 30), dice.oneOf(0, 10, 40), 0.35, dice.maybe(0.5)),
+                        1 + random.nextInt(4), dice.oneOf(2, 8, 30), dice.oneOf(0, 10, 40), 0.35, dice.zeroOrUpTo(0.5)),
                 dice.oneOf(0, 40, 120),
                 dice.oneOf(1, 30, 300),
                 new MigrationLimits(

@@ -130,7 +130,7 @@ public final class SimServer extends SimProcess {
         this.self = topology.node(nodeId);
         this.sender = sender;
         this.watcher = watcher;
-        this.dice = simulation.random("server " + nodeId);
+        this.dice = simulation.newRandom("server " + nodeId);
         this.born = nodeId;
     }
 
@@ -161,7 +161,7 @@ public final class SimServer extends SimProcess {
 
     @Override
     public void start() {
-        begin();
+        beginStartup();
         faults = new SimFaults(self.id(), self.name(), topology.nodes().size(), new Host());
         if (obeysCommands) {
             faults.useReplicaClock();
@@ -176,7 +176,7 @@ public final class SimServer extends SimProcess {
             watchedMs = nowMs();
             maintainedMs = nowMs();
             watcher.stepped(this);
-            begun();
+            finishStartup();
         });
     }
 
@@ -275,14 +275,14 @@ public final class SimServer extends SimProcess {
         unsent.clear();
         watcher.crashed(this, disk.unfinished() - finished);
         disk.crash(finished);
-        end("crash");
+        terminate("crash");
         closeConnections();
     }
 
     // --- input ---
 
     void receive(int from, Envelope envelope) {
-        if (up() && !faults.inForce().cutFrom(from)) {
+        if (isUp() && !faults.inForce().cutFrom(from)) {
             InboundMessage mail = envelope.open(from);
             execute(nowMs -> {
                 if (mail.note() == null) {
@@ -302,9 +302,9 @@ public final class SimServer extends SimProcess {
      */
     void take(PendingRequest pending) {
         if (obeysCommands && pending.request() instanceof Request.OfFaults request) {
-            beside(0, () -> faults.answer(request, pending::answer));
+            scheduleBackgroundTask(0, () -> faults.answer(request, pending::answer));
         } else if (pending.request() instanceof Request.NoteBackup) {
-            beside(0, () -> pending.answer(new Response.Ok()));
+            scheduleBackgroundTask(0, () -> pending.answer(new Response.Ok()));
         } else {
             execute(nowMs -> core.take(pending, nowMs(), nowMs));
         }
@@ -327,8 +327,8 @@ public final class SimServer extends SimProcess {
      * by a full socket buffer.
      */
     void execute(LongConsumer request) {
-        if (!isFull()) {
-            input(request);
+        if (!isInboxFull()) {
+            enqueueInput(request);
         }
     }
 
@@ -355,19 +355,19 @@ public final class SimServer extends SimProcess {
     // --- event loop ---
 
     @Override
-    protected void turn() {
+    protected void runIteration() {
         guarded(() -> {
             long nowMs = faults.replicaMs();
             long skippedMs = faults.takeSkippedMs();
             if (skippedMs > 0) {
                 core.skip(skippedMs);
             }
-            takeInputs(nowMs);
+            processInputs(nowMs);
             core.prepare(nowMs);
             send();
             saving = core.hasSaves();
             if (saving) {
-                awaitSync(50 + Simulation.exponential(dice, diskMeanUs), nowMs());
+                awaitSync(50 + Simulation.sampleExponential(dice, diskMeanUs), nowMs());
             } else {
                 finish();
             }
@@ -379,7 +379,7 @@ public final class SimServer extends SimProcess {
      * removed.
      */
     private void awaitSync(long us, long sinceMs) {
-        await(us, () -> {}, () -> {
+        awaitDisk(us, () -> {}, () -> {
             if (nowMs() - sinceMs < faults.syncMs()) {
                 awaitSync(SLOW_SYNC_STEP_US, sinceMs);
             } else {
@@ -398,7 +398,7 @@ public final class SimServer extends SimProcess {
             disk.failSync(1);
         }
         core.save();
-        await(1 + Simulation.exponential(dice, diskMeanUs / 8), () -> {}, () -> guarded(this::finish));
+        awaitDisk(1 + Simulation.sampleExponential(dice, diskMeanUs / 8), () -> {}, () -> guarded(this::finish));
     }
 
     /**
@@ -411,7 +411,7 @@ public final class SimServer extends SimProcess {
     }
 
     private void finish() {
-        turnEnds();
+        markIdle();
         long nowMs = faults.replicaMs();
         core.finish(nowMs);
         send();
@@ -496,7 +496,7 @@ public final class SimServer extends SimProcess {
 
         @Override
         public void later(long ms, Runnable task) {
-            beside(ms, task);
+            scheduleBackgroundTask(ms, task);
         }
 
         @Override

@@ -50,8 +50,8 @@ final class SimTransport implements Transport {
         this.simulation = simulation;
         this.clientId = clientId;
         this.servers = servers;
-        this.dice = simulation.random("client " + clientId);
-        this.links = simulation.random("links of client " + clientId);
+        this.dice = simulation.newRandom("client " + clientId);
+        this.links = simulation.newRandom("links of client " + clientId);
         this.epochOffsetMs = dice.nextInt(10_000);
     }
 
@@ -91,7 +91,7 @@ final class SimTransport implements Transport {
         if (stopped) {
             return false;
         }
-        simulation.after(0, () -> call(task));
+        simulation.schedule(0, () -> call(task));
         return true;
     }
 
@@ -114,7 +114,7 @@ final class SimTransport implements Transport {
     @Override
     public void wakeAt(long atMs) {
         wakeAtMs = atMs;
-        simulation.after((atMs - nowMs()) * 1000, () -> {
+        simulation.schedule((atMs - nowMs()) * 1000, () -> {
             if (!stopped && wakeAtMs == atMs) {
                 wakeAtMs = Long.MAX_VALUE;
                 call(wake);
@@ -166,7 +166,7 @@ final class SimTransport implements Transport {
             this.place = place;
             this.listener = listener;
             toServer(() -> {
-                if (server.up()) {
+                if (server.isUp()) {
                     server.opened(this);
                     requests = place == 0 ? null : server.faults().fromClientAt(place);
                     answers = place == 0 ? null : server.faults().toClientAt(place);
@@ -184,7 +184,7 @@ final class SimTransport implements Transport {
         public boolean send(Frame.Ask ask) {
             comment(() -> SimText.of(ask.request()));
             toServer(() -> {
-                if (server.up()) {
+                if (server.isUp()) {
                     long deadlineMs = server.nowMs() + ask.timeLeftMs();
                     pass(
                             requests,
@@ -209,7 +209,7 @@ final class SimTransport implements Transport {
                     pending.correlationId(), response.getClass().getName().length());
             simulation
                     .trace()
-                    .note(
+                    .addEvent(
                             simulation.nowUs(),
                             server.nodeId(),
                             Trace.mix(digest, clientId),
@@ -232,7 +232,7 @@ final class SimTransport implements Transport {
         private void comment(Supplier<String> what) {
             simulation
                     .trace()
-                    .comment(simulation.nowUs(), () -> "c" + clientId + " > n" + server.nodeId() + " " + what.get());
+                    .addComment(simulation.nowUs(), () -> "c" + clientId + " > n" + server.nodeId() + " " + what.get());
         }
 
         /** Notifies the client that the server has closed its side of the connection. */
@@ -252,7 +252,7 @@ final class SimTransport implements Transport {
                 return;
             }
             toServerUs = Math.max(toServerUs, simulation.nowUs() + delayUs());
-            simulation.after(toServerUs - simulation.nowUs(), () -> {
+            simulation.schedule(toServerUs - simulation.nowUs(), () -> {
                 if (!broken && reaches(true)) {
                     arrival.run();
                 }
@@ -264,7 +264,7 @@ final class SimTransport implements Transport {
                 return;
             }
             toClientUs = Math.max(toClientUs, simulation.nowUs() + delayUs());
-            simulation.after(toClientUs - simulation.nowUs(), () -> {
+            simulation.schedule(toClientUs - simulation.nowUs(), () -> {
                 if (!closed && !stopped && reaches(false)) {
                     call(arrival);
                 }
@@ -276,7 +276,7 @@ final class SimTransport implements Transport {
          * notified until the partition heals.
          */
         private boolean isCut(boolean isToServer) {
-            if (place == 0 || !server.up()) {
+            if (place == 0 || !server.isUp()) {
                 return false;
             }
             Faults inForce = server.faults().inForce();
@@ -342,7 +342,7 @@ final class SimTransport implements Transport {
             // The client must find out even if the lost frame was the notification that the server closed the
             // connection.
             willLearn = true;
-            simulation.after(Simulation.exponential(links, LEARNS_LOSS_US), () -> {
+            simulation.schedule(Simulation.sampleExponential(links, LEARNS_LOSS_US), () -> {
                 if (!closed && !stopped) {
                     call(() -> end(Closed.LOST, "lost the connection"));
                 }
@@ -350,7 +350,7 @@ final class SimTransport implements Transport {
         }
 
         private long delayUs() {
-            return faults.delayMinUs() + Simulation.exponential(links, faults.delayMeanUs());
+            return faults.delayMinUs() + Simulation.sampleExponential(links, faults.delayMeanUs());
         }
     }
 }

@@ -17,7 +17,7 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 import kvctl.protocol.Txn;
-import kvctl.sim.Outcome;
+import kvctl.sim.SeedResult;
 import kvctl.sim.Simulation;
 
 /**
@@ -68,7 +68,7 @@ final class TxnLoad {
         this.cluster = cluster;
         this.simulation = cluster.simulation();
         this.swarm = swarm;
-        this.dice = simulation.random("txn load");
+        this.dice = simulation.newRandom("txn load");
         this.workload = new TxnWorkload("", (swarm.load().keys() + 3) / 4, TTL_MAX_MS, this::nowNs);
         this.clients.add(cluster.client().kv());
         for (KvCluster.Client client : clients) {
@@ -111,8 +111,8 @@ final class TxnLoad {
      * key would be overwritten before it expires.
      */
     private void goOn(KvClient client, int process, int ofRound) {
-        long thinkUs = Simulation.exponential(dice, 5_000 + swarm.load().thinkMs() * 250);
-        simulation.after(thinkUs, () -> {
+        long thinkUs = Simulation.sampleExponential(dice, 5_000 + swarm.load().thinkMs() * 250);
+        simulation.schedule(thinkUs, () -> {
             if (ofRound == round) {
                 next(client, process, ofRound);
             }
@@ -145,7 +145,7 @@ final class TxnLoad {
         }
         long lateMs = readsAtReplicas(clients.indexOf(client)) ? LATE_MAX_MS : ROUNDING_MS;
         long afterMs = upsets != TROUBLED ? slowestMs(write.number()) + lateMs : write.number() + dice.nextInt(-20, 20);
-        simulation.after(afterMs * 1000, () -> {
+        simulation.schedule(afterMs * 1000, () -> {
             endsRead++;
             read(client, ++processes, TxnOperation.text(write.key())).thenAccept(read -> {
                 boolean isLate = upsets == upsets()
@@ -199,7 +199,7 @@ final class TxnLoad {
      */
     private void laterUnless(boolean holds, String format, Object... args) {
         if (!holds) {
-            simulation.after(0, () -> RuleViolation.unless(false, Rule.GONE_AT_ITS_END, format, args));
+            simulation.schedule(0, () -> RuleViolation.unless(false, Rule.GONE_AT_ITS_END, format, args));
         }
     }
 
@@ -243,14 +243,14 @@ final class TxnLoad {
     }
 
     /** Returns the workload statistics for the run's report. */
-    List<Outcome.Count> counts() {
-        List<Outcome.Count> counts = new ArrayList<>();
+    List<SeedResult.Counter> counts() {
+        List<SeedResult.Counter> counts = new ArrayList<>();
         List<TxnOperation> all = workload.operations();
-        counts.add(new Outcome.Count("commits", count(all, TxnOperation.Outcome.COMMITTED)));
-        counts.add(new Outcome.Count("unmet", count(all, TxnOperation.Outcome.UNMET)));
-        counts.add(new Outcome.Count("unknown", count(all, TxnOperation.Outcome.UNKNOWN)));
-        counts.add(new Outcome.Count("gets", count(all, TxnOperation.Outcome.READ)));
-        counts.add(new Outcome.Count("gets at an end", endsRead));
+        counts.add(new SeedResult.Counter("commits", count(all, TxnOperation.Outcome.COMMITTED)));
+        counts.add(new SeedResult.Counter("unmet", count(all, TxnOperation.Outcome.UNMET)));
+        counts.add(new SeedResult.Counter("unknown", count(all, TxnOperation.Outcome.UNKNOWN)));
+        counts.add(new SeedResult.Counter("gets", count(all, TxnOperation.Outcome.READ)));
+        counts.add(new SeedResult.Counter("gets at an end", endsRead));
         counts.addAll(Watcher.counts(watchers));
         return counts;
     }

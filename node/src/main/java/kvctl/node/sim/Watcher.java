@@ -14,7 +14,7 @@ import kvctl.client.KvException;
 import kvctl.client.Watch;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Shards;
-import kvctl.sim.Outcome;
+import kvctl.sim.SeedResult;
 import kvctl.sim.Simulation;
 
 /**
@@ -62,7 +62,7 @@ final class Watcher {
         this.cluster = cluster;
         this.simulation = cluster.simulation();
         this.client = cluster.watchingClient().kv();
-        this.dice = simulation.random("watch " + scope + watched);
+        this.dice = simulation.newRandom("watch " + scope + watched);
         this.scope = scope;
         this.watched = Load.bytes(watched);
         int all = cluster.map().shardGroups().length;
@@ -76,7 +76,7 @@ final class Watcher {
             if (thrown == null) {
                 begunAt = position();
             }
-            simulation.after(thrown == null ? 0 : RETRY_US, thrown == null ? this::ask : this::begin);
+            simulation.schedule(thrown == null ? 0 : RETRY_US, thrown == null ? this::ask : this::begin);
         });
     }
 
@@ -92,7 +92,7 @@ final class Watcher {
      */
     private void ask() {
         watch.nextAsync()
-                .whenComplete((events, thrown) -> simulation.after(0, () -> {
+                .whenComplete((events, thrown) -> simulation.schedule(0, () -> {
                     if (thrown == null) {
                         take(events);
                     } else {
@@ -119,7 +119,7 @@ final class Watcher {
         String position = watch.position();
         isResting = true;
         watch.close();
-        simulation.after(Simulation.exponential(dice, REST_US), () -> resume(position));
+        simulation.schedule(Simulation.sampleExponential(dice, REST_US), () -> resume(position));
     }
 
     private void resume(String position) {
@@ -128,11 +128,11 @@ final class Watcher {
             if (thrown == null) {
                 watch = next;
                 isResting = false;
-                simulation.after(0, this::ask);
+                simulation.schedule(0, this::ask);
             } else if (KvClient.failure(thrown).code() == KvException.Code.CONFLICT) {
-                simulation.after(0, () -> lost(KvClient.failure(thrown)));
+                simulation.schedule(0, () -> lost(KvClient.failure(thrown)));
             } else {
-                simulation.after(RETRY_US, () -> resume(position));
+                simulation.schedule(RETRY_US, () -> resume(position));
             }
         });
     }
@@ -219,7 +219,7 @@ final class Watcher {
         return isWithin ? List.of() : null;
     }
 
-    static List<Outcome.Count> counts(List<Watcher> all) {
+    static List<SeedResult.Counter> counts(List<Watcher> all) {
         return List.of(
                 count(
                         "versions watched",
@@ -229,8 +229,8 @@ final class Watcher {
                 count("watches lost after a snapshot alone", all, each -> each.lostBySnapshot));
     }
 
-    private static Outcome.Count count(String what, List<Watcher> all, ToLongFunction<Watcher> times) {
-        return new Outcome.Count(what, all.stream().mapToLong(times).sum());
+    private static SeedResult.Counter count(String what, List<Watcher> all, ToLongFunction<Watcher> times) {
+        return new SeedResult.Counter(what, all.stream().mapToLong(times).sum());
     }
 
     @Override

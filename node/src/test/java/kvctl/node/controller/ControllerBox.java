@@ -98,7 +98,7 @@ public final class ControllerBox {
         }
         log.addAll(entries);
         List<Object> replies = new ArrayList<>();
-        storage.apply(() -> replies.addAll(controller.apply(entries)));
+        storage.applyAtomically(() -> replies.addAll(controller.apply(entries)));
         return replies;
     }
 
@@ -142,8 +142,9 @@ public final class ControllerBox {
 
     /** Installs a snapshot of the other fixture's state, transferred in chunks of the given size. */
     void installFrom(ControllerBox other, int chunkBytes) {
-        try (StateMachine.Source source = other.controller.openSnapshot()) {
-            StateMachine.Sink sink = controller.receiveSnapshot(source.lastIncludedIndex(), source.lastIncludedTerm());
+        try (StateMachine.SnapshotSource source = other.controller.openSnapshot()) {
+            StateMachine.SnapshotSink sink =
+                    controller.receiveSnapshot(source.lastIncludedIndex(), source.lastIncludedTerm());
             for (byte[] chunk = source.read(chunkBytes); chunk.length > 0; chunk = source.read(chunkBytes)) {
                 sink.write(chunk);
             }
@@ -164,14 +165,14 @@ public final class ControllerBox {
 
     /** Applies entries without first saving them to the Raft log. */
     void applyUnsaved(List<Entry> entries) {
-        storage.apply(() -> controller.apply(entries));
+        storage.applyAtomically(() -> controller.apply(entries));
     }
 
     /** Copies a row to a different key, for which its checksum is invalid. */
     void displace(String table, byte[] from, byte[] to) {
         Tables.Table rows = storage.tables(ShardMap.CONTROLLER).table(table);
         byte[] row = rows.get(from);
-        storage.apply(() -> rows.put(to, row));
+        storage.applyAtomically(() -> rows.put(to, row));
     }
 
     /** Corrupts a row by flipping one bit. */
@@ -179,13 +180,13 @@ public final class ControllerBox {
         Tables.Table rows = storage.tables(ShardMap.CONTROLLER).table(table);
         byte[] row = rows.get(key).clone();
         row[row.length - 1] ^= 1;
-        storage.apply(() -> rows.put(key, row));
+        storage.applyAtomically(() -> rows.put(key, row));
     }
 
     /** Returns the bytes of all rows of all tables. */
     byte[] rows() {
         ByteArrayOutputStream rows = new ByteArrayOutputStream();
-        try (StateMachine.Source source = controller.openSnapshot()) {
+        try (StateMachine.SnapshotSource source = controller.openSnapshot()) {
             for (byte[] chunk = source.read(1 << 16); chunk.length > 0; chunk = source.read(1 << 16)) {
                 rows.writeBytes(chunk);
             }

@@ -46,7 +46,7 @@ class ReplicaPlacementTest {
         assertThat(replicas(G1).before()).isEmpty();
 
         box.change(place("g1", 1, 2, 4));
-        assertThat(replicas(G1).on(4).replica()).isGreaterThan(first);
+        assertThat(replicas(G1).on(4).replicaId()).isGreaterThan(first);
     }
 
     /**
@@ -81,7 +81,7 @@ class ReplicaPlacementTest {
         box.apply(Controller.readmit(3, 77));
         assertThat(box.controller().map().revision()).isEqualTo(revision);
         box.apply(Controller.readmit(3, 78));
-        assertThat(replicas(G1).on(3).replica()).isGreaterThan(since);
+        assertThat(replicas(G1).on(3).replicaId()).isGreaterThan(since);
     }
 
     @Test

@@ -48,11 +48,11 @@ class CoreTest {
     /** Returns the first chunk of a snapshot as another node would send it. */
     private static byte[] piece() {
         Storage other = open(new MemoryDisk());
-        other.apply(() -> {
+        other.applyAtomically(() -> {
             other.tables(1).table("kv").put(new byte[] {1}, new byte[1 << 20]);
             other.tables(1).applied(50, 1);
         });
-        try (StateMachine.Source source = other.tables(1).openSnapshot()) {
+        try (StateMachine.SnapshotSource source = other.tables(1).openSnapshot()) {
             return source.read(1);
         }
     }

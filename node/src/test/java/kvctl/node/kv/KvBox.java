@@ -80,7 +80,7 @@ final class KvBox {
     }
 
     void inTransaction(Runnable effects) {
-        storage.apply(effects);
+        storage.applyAtomically(effects);
     }
 
     void term(long newTerm) {
@@ -124,7 +124,7 @@ final class KvBox {
             lastSaved = last;
         }
         List<Object> replies = new ArrayList<>();
-        storage.apply(() -> replies.addAll(machine.apply(entries)));
+        storage.applyAtomically(() -> replies.addAll(machine.apply(entries)));
         if (++applied % 3 == 0) {
             storage.maintain(0);
         }
@@ -153,8 +153,9 @@ final class KvBox {
 
     /** Installs a snapshot of another replica, transferred in chunks of {@code chunkBytes}. */
     void installFrom(KvBox other, int chunkBytes) {
-        try (StateMachine.Source source = other.machine.openSnapshot()) {
-            StateMachine.Sink sink = machine.receiveSnapshot(source.lastIncludedIndex(), source.lastIncludedTerm());
+        try (StateMachine.SnapshotSource source = other.machine.openSnapshot()) {
+            StateMachine.SnapshotSink sink =
+                    machine.receiveSnapshot(source.lastIncludedIndex(), source.lastIncludedTerm());
             for (byte[] chunk = source.read(chunkBytes); chunk.length > 0; chunk = source.read(chunkBytes)) {
                 sink.write(chunk);
             }

@@ -81,7 +81,7 @@ class MigratorTest {
                 new RecentEvents(0),
                 () -> 0);
         machines.put(GROUP, machine);
-        turn.add(GROUP, new RaftConfig(1, List.of(1)), machine, new SplittableRandom(1), nowMs);
+        turn.addGroup(GROUP, new RaftConfig(1, List.of(1)), machine, new SplittableRandom(1), nowMs);
         while (turn.leaderId(GROUP) == 0) {
             turn();
         }
@@ -92,12 +92,12 @@ class MigratorTest {
             Request.Put put = new Request.Put(new Request.Tag(1, 9, i, i), new byte[] {(byte) i}, new byte[10]);
             turn.propose(GROUP, KvMachine.command(put, Shards.of(put.key(), SHARDS)), new CompletionCallback() {
                 @Override
-                public void done(long index, Object reply) {
+                public void onSuccess(long index, Object reply) {
                     written[0]++;
                 }
 
                 @Override
-                public void failed(Failure why) {
+                public void onFailure(Failure why) {
                     throw new AssertionError(why);
                 }
             });

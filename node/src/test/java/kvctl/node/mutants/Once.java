@@ -14,24 +14,24 @@ public final class Once {
 
     /** Simulates a single Raft group. */
     public static Throwable group(long seed, int nodes) {
-        return SeedRun.recorded(seed, nodes, 0).broken();
+        return SeedRun.runWithTrace(seed, nodes, 0).violation();
     }
 
     /** Simulates a single Raft group with continuous membership changes. */
     public static Throwable members(long seed, int nodes) {
-        return SeedRun.recordedChanging(seed, nodes, 0).broken();
+        return SeedRun.runWithMembershipChangesAndTrace(seed, nodes, 0).violation();
     }
 
     /** Simulates a whole cluster. If {@code nodes} is 0, the seed chooses the number of nodes. */
     public static Throwable cluster(long seed, int nodes) {
         return ClusterRun.recorded(ClusterRun.Options.of(seed, new ClusterSize(nodes, 0)), 0)
-                .broken();
+                .violation();
     }
 
     /** Simulates a whole cluster with transactions, TTLs and watches. */
     public static Throwable txn(long seed, int nodes) {
         return ClusterRun.recorded(
                         ClusterRun.Options.of(seed, new ClusterSize(nodes, 0)).withTxn(true), 0)
-                .broken();
+                .violation();
     }
 }

@@ -24,8 +24,9 @@ public final class ShortestOf implements LongFunction<Map<String, Object>> {
         if (shortest == null) {
             return null;
         }
-        List<Integer> left =
-                shortest.faults().stream().map(FaultSchedule.Row::number).toList();
+        List<Integer> left = shortest.faults().stream()
+                .map(FaultSchedule.InjectedFault::number)
+                .toList();
         List<Integer> needless = new ArrayList<>();
         for (int number : left) {
             List<Integer> without = new ArrayList<>(left);
@@ -41,7 +42,9 @@ public final class ShortestOf implements LongFunction<Map<String, Object>> {
                 "breaks", breaksTheSame(options.only(left), shortest),
                 "isMinimal", shortest.isMinimal(),
                 "kinds",
-                        shortest.faults().stream().map(row -> row.kind().word()).toList(),
+                        shortest.faults().stream()
+                                .map(row -> row.kind().cliName())
+                                .toList(),
                 "report", shortest.report());
     }
 
@@ -50,8 +53,8 @@ public final class ShortestOf implements LongFunction<Map<String, Object>> {
      * a different violation, and a schedule is minimal only for one rule.
      */
     private static boolean breaksTheSame(ClusterRun.Options options, ScheduleShrinker shortest) {
-        return ClusterRun.recorded(options, 0).broken() instanceof RuleViolation breach
-                && shortest.outcome().broken() instanceof RuleViolation known
+        return ClusterRun.recorded(options, 0).violation() instanceof RuleViolation breach
+                && shortest.outcome().violation() instanceof RuleViolation known
                 && breach.rule() == known.rule();
     }
 }

@@ -56,7 +56,7 @@ class ShortestTest {
                     left.stream().map(each -> Integer.valueOf(each.toString())).toList();
             ClusterRun.Options same =
                     ClusterRun.Options.of(seed, ClusterSize.DRAWN).only(numbers);
-            assertThat(ClusterRun.run(same, new Coverage()).broken())
+            assertThat(ClusterRun.run(same, new Coverage()).violation())
                     .as("the same without the bug")
                     .isNull();
             assertThat(new ShortestOf().apply(seed)).as("nothing to shorten").isNull();

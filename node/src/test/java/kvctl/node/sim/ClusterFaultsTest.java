@@ -77,15 +77,15 @@ class ClusterFaultsTest {
                 assertThat(server.forget(3)).isPositive();
             }
             server.start();
-            forgetful += status(server).forgetful() ? 1 : 0;
+            forgetful += status(server).recovering() ? 1 : 0;
             boolean[] campaigned = {false};
             cluster.await(
                     "repair",
                     () -> {
                         RaftStatus now = status(server);
-                        campaigned[0] |= now.forgetful() && now.role() != RaftStatus.Role.FOLLOWER;
+                        campaigned[0] |= now.recovering() && now.role() != RaftStatus.Role.FOLLOWER;
                         return server.core().groups().stream()
-                                .noneMatch(id -> server.core().status(id).forgetful());
+                                .noneMatch(id -> server.core().status(id).recovering());
                     },
                     SOON_MS);
             assertThat(campaigned[0]).isFalse();
@@ -126,7 +126,7 @@ class ClusterFaultsTest {
         assertThat(status(cluster.server(wiped)).members().voters())
                 .as("another replica has taken the place of the lost one")
                 .hasSize(3)
-                .anyMatch(member -> member.nodeId() == wiped && member.replica() != 0);
+                .anyMatch(member -> member.nodeId() == wiped && member.replicaId() != 0);
         cluster.crash(behind);
         cluster.await(load.put("k", "3"), SOON_MS);
         load.verify();
@@ -314,14 +314,14 @@ class ClusterFaultsTest {
         KvCluster cluster = oneGroup(seed);
         Load load = new Load(cluster, BUSY).start();
         cluster.runFor(500);
-        cluster.network().flip(0.05);
+        cluster.network().setBitFlipRate(0.05);
         for (int second = 0; second < 4; second++) {
             long before = load.done();
             cluster.runFor(1_000);
             assertThat(load.done()).as("%s", cluster).isGreaterThan(before);
         }
-        assertThat(cluster.network().flips()).isGreaterThan(100);
-        cluster.network().flip(0);
+        assertThat(cluster.network().bitFlipCount()).isGreaterThan(100);
+        cluster.network().setBitFlipRate(0);
         end(cluster, load);
     }
 
@@ -333,7 +333,7 @@ class ClusterFaultsTest {
     void A5_E2_eachAppendTakesEffectOnceWhateverLinksDo(long seed) {
         KvCluster cluster = oneGroup(seed);
         Load load = new Load(cluster, BUSY).start();
-        cluster.network().faults(new LinkFaults(200, 3_000, 0.3, 0.5, 1, 0.1, 0.3));
+        cluster.network().setFaults(new LinkFaults(200, 3_000, 0.3, 0.5, 1, 0.1, 0.3));
         LinkFaults ofClients = new LinkFaults(100, 3_000, 0.05, 0, 0, 0, 0);
         cluster.clients().forEach(client -> client.transport().faults(ofClients));
         for (int second = 0; second < 12; second += 4) {

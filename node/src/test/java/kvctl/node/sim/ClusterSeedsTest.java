@@ -8,13 +8,13 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import kvctl.sim.Fault;
 import kvctl.sim.FaultSchedule;
-import kvctl.sim.Outcome;
 import kvctl.sim.SeedRange;
+import kvctl.sim.SeedResult;
 import org.junit.jupiter.api.Test;
 
 /**
  * Runs many seeds of the whole-cluster simulation, in which groups join and leave and shards migrate under client load
- * and every kind of fault. See {@link SeedRange#asked} for how to select other seeds. Running a single seed prints its
+ * and every kind of fault. See {@link SeedRange#fromProperties} for how to select other seeds. Running a single seed prints its
  * trace.
  */
 class ClusterSeedsTest {
@@ -23,20 +23,21 @@ class ClusterSeedsTest {
 
     @Test
     void G15_shardsMoveUnderChaosAndNothingIsLostOrDoubled() {
-        SeedRange asked = SeedRange.asked(System.getProperties(), SEEDS);
+        SeedRange asked = SeedRange.fromProperties(System.getProperties(), SEEDS);
         if (asked.count() == 1) {
-            Outcome outcome = ClusterRun.recorded(ClusterRun.Options.of(asked.first(), ClusterSize.DRAWN), 20_000);
-            System.out.println(outcome.report());
-            assertThat(outcome.broken()).isNull();
+            SeedResult outcome = ClusterRun.recorded(ClusterRun.Options.of(asked.first(), ClusterSize.DRAWN), 20_000);
+            System.out.println(outcome.formatReport());
+            assertThat(outcome.violation()).isNull();
             return;
         }
         long startNs = System.nanoTime();
         Coverage coverage = new Coverage();
-        List<Outcome> outcomes = asked.seeds()
+        List<SeedResult> outcomes = asked.seeds()
                 .mapToObj(seed -> ClusterRun.run(ClusterRun.Options.of(seed, ClusterSize.DRAWN), coverage))
                 .toList();
-        System.out.println("cluster simulator: " + Outcome.summary(outcomes, (System.nanoTime() - startNs) / 1e6));
-        assertThat(Outcome.failures(outcomes)).isEmpty();
+        System.out.println(
+                "cluster simulator: " + SeedResult.formatSummary(outcomes, (System.nanoTime() - startNs) / 1e6));
+        assertThat(SeedResult.formatFailures(outcomes)).isEmpty();
         if (asked.count() >= SEEDS) {
             assertEveryOperationAndEveryFaultIsCounted(coverage);
         }
@@ -45,11 +46,11 @@ class ClusterSeedsTest {
     @Test
     void theSameSeedIsTheSameRun() {
         for (long seed = 5_000; seed < 5_005; seed++) {
-            Outcome once = ClusterRun.run(seed);
-            Outcome again = ClusterRun.recorded(ClusterRun.Options.of(seed, ClusterSize.DRAWN), 10);
+            SeedResult once = ClusterRun.run(seed);
+            SeedResult again = ClusterRun.recorded(ClusterRun.Options.of(seed, ClusterSize.DRAWN), 10);
             assertThat(again.traceHash()).as("trace of seed %d", seed).isEqualTo(once.traceHash());
             assertThat(again.events()).isEqualTo(once.events());
-            assertThat(again.counts()).isEqualTo(once.counts());
+            assertThat(again.counters()).isEqualTo(once.counters());
         }
     }
 
@@ -66,12 +67,12 @@ class ClusterSeedsTest {
     void theSizeIsTheOneAskedForAndTheReplayAsksForItToo() {
         for (ClusterSize shape :
                 List.of(new ClusterSize(5, 4), new ClusterSize(3, 8), new ClusterSize(9, 1), new ClusterSize(9, 8))) {
-            Outcome outcome = ClusterRun.run(ClusterRun.Options.of(17, shape), new Coverage());
-            assertThat(outcome.broken()).as("%s", shape).isNull();
+            SeedResult outcome = ClusterRun.run(ClusterRun.Options.of(17, shape), new Coverage());
+            assertThat(outcome.violation()).as("%s", shape).isNull();
             ShardSwarm swarm = (ShardSwarm) outcome.options();
             assertThat(swarm.nodes()).isEqualTo(shape.nodes());
             assertThat(swarm.groups()).isEqualTo(shape.groups());
-            assertThat(outcome.report())
+            assertThat(outcome.formatReport())
                     .contains("kvctl simulate --trace --nodes " + shape.nodes() + " --groups " + shape.groups()
                             + " --seed 17");
         }
@@ -80,7 +81,7 @@ class ClusterSeedsTest {
                 .options();
         assertThat(fixed.nodes()).isEqualTo(drawn.nodes());
         assertThat(fixed.load()).isEqualTo(drawn.load());
-        assertThat(ClusterRun.run(17).report()).contains("kvctl simulate --trace --seed 17");
+        assertThat(ClusterRun.run(17).formatReport()).contains("kvctl simulate --trace --seed 17");
     }
 
     /**
@@ -91,39 +92,41 @@ class ClusterSeedsTest {
     void allThatASeedDidDoneAgainIsTheSameRun() {
         for (long seed = 5_000; seed < 5_005; seed++) {
             ClusterRun.Options options = ClusterRun.Options.of(seed, ClusterSize.DRAWN);
-            List<FaultSchedule.Row> rows = ClusterRun.timetable(options).rows();
+            List<FaultSchedule.InjectedFault> rows =
+                    ClusterRun.timetable(options).injectedFaults();
             assertThat(rows)
-                    .extracting(FaultSchedule.Row::number)
+                    .extracting(FaultSchedule.InjectedFault::number)
                     .containsExactlyElementsOf(
                             IntStream.rangeClosed(1, rows.size()).boxed().toList());
-            assertThat(rows).isSortedAccordingTo(Comparator.comparingLong(FaultSchedule.Row::atUs));
-            List<Integer> all = rows.stream().map(FaultSchedule.Row::number).toList();
-            Outcome once = ClusterRun.run(options, new Coverage());
-            Outcome again = ClusterRun.run(options.only(all), new Coverage());
+            assertThat(rows).isSortedAccordingTo(Comparator.comparingLong(FaultSchedule.InjectedFault::atUs));
+            List<Integer> all =
+                    rows.stream().map(FaultSchedule.InjectedFault::number).toList();
+            SeedResult once = ClusterRun.run(options, new Coverage());
+            SeedResult again = ClusterRun.run(options.only(all), new Coverage());
             assertThat(again.traceHash()).as("trace of seed %d", seed).isEqualTo(once.traceHash());
-            assertThat(again.counts().subList(0, 4)).isEqualTo(once.counts().subList(0, 4));
+            assertThat(again.counters().subList(0, 4)).isEqualTo(once.counters().subList(0, 4));
         }
     }
 
     @Test
     void aFaultThatIsLeftOutDoesNotHappen() {
         ClusterRun.Options options = ClusterRun.Options.of(1, ClusterSize.DRAWN);
-        Outcome none = ClusterRun.recorded(options.only(List.of()), 20_000);
-        assertThat(none.broken()).isNull();
+        SeedResult none = ClusterRun.recorded(options.only(List.of()), 20_000);
+        assertThat(none.violation()).isNull();
         assertThat(none.trace())
                 .doesNotContain("fault ")
                 .doesNotContain("crash")
                 .doesNotContain("lost: ");
-        assertThat(none.report()).contains("kvctl simulate --trace --only none --seed 1");
-        FaultSchedule.Row kill = ClusterRun.timetable(options).rows().stream()
+        assertThat(none.formatReport()).contains("kvctl simulate --trace --only none --seed 1");
+        FaultSchedule.InjectedFault kill = ClusterRun.timetable(options).injectedFaults().stream()
                 .filter(row -> row.kind() == Fault.Kind.KILL)
                 .findFirst()
                 .orElseThrow();
-        Outcome one = ClusterRun.recorded(options.only(List.of(kill.number())), 20_000);
-        assertThat(one.broken()).isNull();
+        SeedResult one = ClusterRun.recorded(options.only(List.of(kill.number())), 20_000);
+        assertThat(one.violation()).isNull();
         assertThat(one.trace().lines().filter(line -> line.contains(" crash"))).hasSize(1);
-        assertThat(one.trace()).contains("fault " + kill.number() + ": " + kill.text());
-        assertThat(one.counts().get(4)).hasToString("1 faults");
+        assertThat(one.trace()).contains("fault " + kill.number() + ": " + kill.description());
+        assertThat(one.counters().get(4)).hasToString("1 faults");
     }
 
     /**

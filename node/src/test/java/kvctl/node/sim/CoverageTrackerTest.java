@@ -18,39 +18,39 @@ class CoverageTrackerTest {
 
     @Test
     void anOperationMeetsWhatIsInForceWhenItBeginsAndWhatComesWhileItLasts() {
-        run.begins(Kind.KILL);
-        run.ends(Kind.KILL);
-        run.begins(Kind.PAUSE);
+        run.onFaultStarted(Kind.KILL);
+        run.onFaultEnded(Kind.KILL);
+        run.onFaultStarted(Kind.PAUSE);
         run.begins(Operation.GET);
-        run.begins(Kind.DROP);
+        run.onFaultStarted(Kind.DROP);
         run.ends(Operation.GET);
-        run.begins(Kind.ISOLATE);
+        run.onFaultStarted(Kind.ISOLATE);
         assertThat(met(Operation.GET)).containsExactly(Kind.PAUSE, Kind.DROP);
         assertThat(met(Operation.PUT)).isEmpty();
     }
 
     @Test
     void twoOfAKindAreInForceUntilBothHaveEnded() {
-        run.begins(Kind.KILL);
-        run.begins(Kind.KILL);
-        run.ends(Kind.KILL);
+        run.onFaultStarted(Kind.KILL);
+        run.onFaultStarted(Kind.KILL);
+        run.onFaultEnded(Kind.KILL);
         run.begins(Operation.PUT);
-        run.ends(Kind.KILL);
+        run.onFaultEnded(Kind.KILL);
         run.begins(Operation.CAS);
         assertThat(met(Operation.PUT)).containsExactly(Kind.KILL);
         assertThat(met(Operation.CAS)).isEmpty();
         run.begins(Operation.PUT);
         run.ends(Operation.PUT);
-        run.begins(Kind.PAUSE);
+        run.onFaultStarted(Kind.PAUSE);
         assertThat(met(Operation.PUT)).as("the first one is still under way").contains(Kind.PAUSE);
     }
 
     /** Restarting the process does not end a rollback fault, because the acknowledged writes are still missing. */
     @Test
     void aRollbackIsInForceUntilItsReplicasHaveRecovered() {
-        run.begins(Kind.ROLLBACK);
+        run.onFaultStarted(Kind.ROLLBACK);
         run.forgot();
-        run.ends(Kind.ROLLBACK);
+        run.onFaultEnded(Kind.ROLLBACK);
         run.begins(Operation.JOIN);
         run.recovered();
         run.begins(Operation.LEAVE);
@@ -61,32 +61,32 @@ class CoverageTrackerTest {
     @Test
     void aShardOnItsWayIsUnderWayFromStepToStep() {
         run.shard(1, 3, Operation.COPY);
-        run.begins(Kind.DROP);
-        run.ends(Kind.DROP);
+        run.onFaultStarted(Kind.DROP);
+        run.onFaultEnded(Kind.DROP);
         run.shard(1, 3, Operation.FREEZE);
         run.shard(1, 3, Operation.FREEZE);
-        run.begins(Kind.KILL);
+        run.onFaultStarted(Kind.KILL);
         run.shard(1, 3, null);
-        run.begins(Kind.PAUSE);
+        run.onFaultStarted(Kind.PAUSE);
         assertThat(met(Operation.COPY)).containsExactly(Kind.DROP);
         assertThat(met(Operation.FREEZE)).containsExactly(Kind.KILL);
     }
 
     @Test
     void whatHealsAtTheEndIsMetByNothingThatComesLater() {
-        run.begins(Kind.LATE);
+        run.onFaultStarted(Kind.LATE);
         run.begins(Operation.GET);
         run.end();
-        run.begins(Kind.KILL);
+        run.onFaultStarted(Kind.KILL);
         run.begins(Operation.PUT);
-        run.ends(Kind.KILL);
+        run.onFaultEnded(Kind.KILL);
         assertThat(met(Operation.GET)).containsExactly(Kind.LATE);
         assertThat(met(Operation.PUT)).isEmpty();
     }
 
     @Test
     void messagesTellOfElectionsAndSnapshots() {
-        run.begins(Kind.CLOCK);
+        run.onFaultStarted(Kind.CLOCK);
         run.sent(new Message.PreVote(2, 1, 0, 0));
         assertThat(met(Operation.ELECTION)).isEmpty();
         run.sent(new Message.RequestVote(2, 1, 0, 0, false));

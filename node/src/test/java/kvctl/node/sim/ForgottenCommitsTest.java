@@ -44,10 +44,10 @@ class ForgottenCommitsTest {
         SimServer server = cluster.server(victim);
         server.forget(1 + (int) seed % 5);
         cluster.start(victim);
-        cluster.await("counts", () -> !server.core().status(1).forgetful(), SOON_MS);
+        cluster.await("counts", () -> !server.core().status(1).recovering(), SOON_MS);
         server.forget(0);
         cluster.start(victim);
-        assertThat(server.core().status(1).forgetful()).isFalse();
+        assertThat(server.core().status(1).recovering()).isFalse();
         cluster.awaitQuiet(10 * SOON_MS);
         load.verify();
     }
@@ -89,7 +89,7 @@ class ForgottenCommitsTest {
         server.execute(nowMs -> server.core().receive(GROUP, late, vote, nowMs));
         cluster.runFor(50);
         RaftStatus after = server.core().status(GROUP);
-        assertThat(after.forgetful()).isTrue();
+        assertThat(after.recovering()).isTrue();
         assertThat(after.currentTerm()).isGreaterThanOrEqualTo(before.currentTerm());
         if (after.currentTerm() == before.currentTerm()) {
             assertThat(after.votedFor()).isEqualTo(leader);
@@ -99,7 +99,7 @@ class ForgottenCommitsTest {
                 .isFalse();
 
         cluster.startAll();
-        cluster.await("rejoin", () -> !server.core().status(GROUP).forgetful(), SOON_MS);
+        cluster.await("rejoin", () -> !server.core().status(GROUP).recovering(), SOON_MS);
         load.start();
         cluster.runFor(500);
         load.stop();

@@ -123,7 +123,7 @@ class KilledLeaderTest {
                 return;
             }
             victim = leader;
-            cluster.simulation().after(0, this::spring);
+            cluster.simulation().schedule(0, this::spring);
         }
 
         private int groupId() {
@@ -157,11 +157,11 @@ class KilledLeaderTest {
                 }
                 case PAUSED -> {
                     server.pause();
-                    cluster.simulation().after(600_000, server::resume);
+                    cluster.simulation().schedule(600_000, server::resume);
                 }
                 case CUT_OFF -> {
                     cluster.network().isolate(victim);
-                    cluster.simulation().after(600_000, cluster.network()::healAll);
+                    cluster.simulation().schedule(600_000, cluster.network()::healAll);
                 }
             }
         }

@@ -126,7 +126,7 @@ final class MitShards {
      */
     void checkLogs() {
         for (SimServer server : cluster.servers()) {
-            if (!server.runs()) {
+            if (!server.isRunning()) {
                 continue;
             }
             for (int groupId : server.core().groups()) {

@@ -63,7 +63,7 @@ class RestoreScenarioTest {
         int leader = cluster.leader(1);
         if (leader != 0 && random.nextInt(4) == 0) {
             cluster.crash(leader);
-            cluster.simulation().after(300_000, () -> cluster.start(leader));
+            cluster.simulation().schedule(300_000, () -> cluster.start(leader));
         }
     }
 

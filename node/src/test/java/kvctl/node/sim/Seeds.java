@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.ArgumentsSource;
 import org.junit.jupiter.params.support.ParameterDeclarations;
 
 /**
- * Runs a test once for each of three default seeds, or for the seeds that {@link SeedRange#asked} reads from system
+ * Runs a test once for each of three default seeds, or for the seeds that {@link SeedRange#fromProperties} reads from system
  * properties.
  */
 @Target(ElementType.METHOD)
@@ -26,7 +26,7 @@ import org.junit.jupiter.params.support.ParameterDeclarations;
     final class Asked implements ArgumentsProvider {
         @Override
         public Stream<Arguments> provideArguments(ParameterDeclarations parameters, ExtensionContext test) {
-            return SeedRange.asked(System.getProperties(), 3).seeds().mapToObj(Arguments::of);
+            return SeedRange.fromProperties(System.getProperties(), 3).seeds().mapToObj(Arguments::of);
         }
     }
 }

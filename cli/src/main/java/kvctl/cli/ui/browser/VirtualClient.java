@@ -75,7 +75,7 @@ final class VirtualClient {
                 isExposed = true;
                 node.execute(turn -> {
                     if (byLeader) {
-                        turn.accept(GROUP, command, waiter);
+                        turn.proposeWithLeaderAck(GROUP, command, waiter);
                     } else {
                         turn.propose(GROUP, command, waiter);
                     }
@@ -93,14 +93,14 @@ final class VirtualClient {
         return new Call("get '" + key + "'", fromId, limitMs, node -> value(node, key)) {
             @Override
             void send(SimNode node, CompletionCallback waiter) {
-                node.execute(turn -> turn.readHere(GROUP, waiter));
+                node.execute(turn -> turn.readOnAnyReplica(GROUP, waiter));
             }
         };
     }
 
     /** Reads the value of a key from the log entries that a node has applied, without contacting other nodes. */
     Ran value(SimNode node, String key) {
-        if (!node.runs()) {
+        if (!node.isRunning()) {
             return failed(ExitCode.UNREACHABLE, "n" + node.nodeId() + " does not respond.");
         }
         String value = null;
@@ -154,13 +154,13 @@ final class VirtualClient {
             askedId = node.nodeId();
             send(node, new CompletionCallback() {
                 @Override
-                public void done(long index, Object reply) {
+                public void onSuccess(long index, Object reply) {
                     ended = ended == null ? answer.apply(node) : ended;
                 }
 
                 @Override
-                public void failed(Failure why) {
-                    isExposed &= !why.definite();
+                public void onFailure(Failure why) {
+                    isExposed &= !why.isDefinite();
                     askedId = 0;
                 }
             });

@@ -147,7 +147,7 @@ final class VirtualCommands {
                 word(words, 1, "a group and a node");
                 for (int id : nodes(words.subList(1, words.size()))) {
                     SimNode node = group.cluster().node(id);
-                    node.execute(turn -> turn.campaign(GROUP, node.nowMs()));
+                    node.execute(turn -> turn.forceElection(GROUP, node.nowMs()));
                 }
             }
             default -> {} // The log command does nothing, because the visualization already shows the logs.
@@ -196,7 +196,7 @@ final class VirtualCommands {
     private Pending transfer(int nodeId, long limitMs) {
         int leaderId = group.cluster().leader();
         if (leaderId != 0) {
-            group.cluster().transfer(leaderId, nodeId);
+            group.cluster().transferLeadership(leaderId, nodeId);
         }
         return until(() -> group.cluster().leader() == nodeId, limitMs, "n" + nodeId + " does not lead yet.");
     }

@@ -61,21 +61,21 @@ final class VirtualGroup {
 
         Watched(SimNode node) {
             this.node = node;
-            node.show(diary);
+            node.setMessageObserver(diary);
         }
 
         void follow() {
             RaftStatus before = status;
-            status = node.up() ? node.status(GROUP) : null;
+            status = node.isUp() ? node.status(GROUP) : null;
             if (before != null && status != null) {
                 diary.changed(before, status, node.nowMs());
             }
         }
 
         ClusterSnapshot.Seen seen() {
-            if (node.runs()) {
+            if (node.isRunning()) {
                 RaftStatus now = node.status(GROUP);
-                long writes = node.machine(GROUP).state().commands();
+                long writes = node.stateMachine(GROUP).state().commands();
                 NodeSight.Replica replica =
                         ReplicaDiagnostics.of(node.replicas(), now, node.nowMs(), 0, writes, peer -> true);
                 sight = new NodeSight(node.nodeId(), nowMs(), List.of(replica), List.of());
@@ -98,7 +98,7 @@ final class VirtualGroup {
         map = new ShardMap(1, 1, "", new int[] {GROUP}, new int[1], List.of(group), places, ShardMap.Steering.FREE);
         RaftConfig usual = new RaftConfig(1, ids);
         // Disable log compaction, because the client reads values directly from the log.
-        RaftConfig.Limits whole = usual.limits().withSnapshots(Integer.MAX_VALUE, 1L << 40, 0);
+        RaftConfig.Limits whole = usual.limits().withSnapshotThresholds(Integer.MAX_VALUE, 1L << 40, 0);
         cluster = new SimCluster(
                 new Simulation(seed),
                 new SimCluster.Options(
@@ -110,7 +110,7 @@ final class VirtualGroup {
                         whole,
                         0));
         cluster.nodes().forEach(node -> nodes.put(node.nodeId(), new Watched(node)));
-        cluster.simulation().afterEach(() -> nodes.values().forEach(Watched::follow));
+        cluster.simulation().afterEachEvent(() -> nodes.values().forEach(Watched::follow));
         cluster.startAll();
     }
 
@@ -182,7 +182,7 @@ final class VirtualGroup {
             watched.status = null;
         } else if (state.equals("paused")) {
             cluster.pause(nodeId);
-        } else if (watched.node.up()) {
+        } else if (watched.node.isUp()) {
             cluster.resume(nodeId);
         } else {
             cluster.start(nodeId);
@@ -235,7 +235,7 @@ final class VirtualGroup {
         for (int from : nodes.keySet()) {
             for (int to : nodes.keySet()) {
                 long delayUs = sound.delayMinUs() + delaysUs[from][to];
-                cluster.network().faults(from, to, new LinkFaults(delayUs, sound.delayMeanUs(), 0, 0, 0, 0, 0));
+                cluster.network().setFaults(from, to, new LinkFaults(delayUs, sound.delayMeanUs(), 0, 0, 0, 0, 0));
             }
         }
     }

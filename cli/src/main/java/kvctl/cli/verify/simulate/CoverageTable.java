@@ -22,7 +22,7 @@ import kvctl.sim.Fault;
 final class CoverageTable {
     private static final int NAMED_MAX = 6;
     private static final int ROW_WIDTH = Coverage.FAULTS.stream()
-            .mapToInt(fault -> fault.word().length())
+            .mapToInt(fault -> fault.cliName().length())
             .max()
             .orElse(0);
 
@@ -43,7 +43,7 @@ final class CoverageTable {
                 "simulate-coverage", Column.text("operation"), Column.text("fault"), Column.number("seeds"))) {
             for (Operation operation : Operation.values()) {
                 for (Fault.Kind fault : Coverage.FAULTS) {
-                    rows.row(operation.word(), fault.word(), coverage.runs(operation, fault));
+                    rows.row(operation.word(), fault.cliName(), coverage.runs(operation, fault));
                 }
             }
         }
@@ -55,7 +55,7 @@ final class CoverageTable {
         for (Operation operation : Operation.values()) {
             for (Fault.Kind fault : Coverage.FAULTS) {
                 json.open('{').name("operation").text(operation.word());
-                json.name("fault").text(fault.word());
+                json.name("fault").text(fault.cliName());
                 json.name("seeds").number(coverage.runs(operation, fault)).close('}');
             }
         }
@@ -86,7 +86,7 @@ final class CoverageTable {
         }
         console.line(console.paint(Color.BOLD, head.toString()));
         for (Fault.Kind fault : Coverage.FAULTS) {
-            StringBuilder line = new StringBuilder(fault.word());
+            StringBuilder line = new StringBuilder(fault.cliName());
             line.append(" ".repeat(ROW_WIDTH - line.length()));
             for (Operation operation : operations) {
                 String cell = right(share(coverage.runs(operation, fault)), width(operation));
@@ -119,7 +119,7 @@ final class CoverageTable {
         for (Operation operation : Operation.values()) {
             for (Fault.Kind fault : Coverage.FAULTS) {
                 if (coverage.runs(operation, fault) == 0) {
-                    names.add(operation.word() + " and " + fault.word());
+                    names.add(operation.word() + " and " + fault.cliName());
                 }
             }
         }

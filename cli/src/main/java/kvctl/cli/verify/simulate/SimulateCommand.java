@@ -10,7 +10,7 @@ import kvctl.cli.core.shell.StopSignal;
 import kvctl.node.sim.ClusterRun;
 import kvctl.node.sim.ClusterSize;
 import kvctl.node.sim.ScheduleShrinker;
-import kvctl.sim.Outcome;
+import kvctl.sim.SeedResult;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -146,7 +146,7 @@ public final class SimulateCommand implements Callable<Integer> {
                     "'" + only + "' is not a list of fault numbers.", "write for example --only 2,17, or --only none");
         }
         int known = ClusterRun.timetable(ClusterRun.Options.of(seed, size()).withTxn(txn))
-                .rows()
+                .injectedFaults()
                 .size();
         List<Integer> numbers =
                 Arrays.stream(only.split(",")).map(Integer::valueOf).toList();
@@ -190,13 +190,15 @@ public final class SimulateCommand implements Callable<Integer> {
                     "kvctl simulate --seed 7 --trace");
         }
         ClusterRun.Options options = options(seed);
-        ClusterRun.timetable(options).rows().forEach(row -> shell.console().line(row.toString()));
+        ClusterRun.timetable(options)
+                .injectedFaults()
+                .forEach(row -> shell.console().line(row.toString()));
         shell.console().line("");
-        Outcome outcome = ClusterRun.recorded(options, rows);
+        SeedResult outcome = ClusterRun.recorded(options, rows);
         shell.console().print(outcome.trace());
         shell.console().flush();
-        shell.note(outcome.verdict());
-        return outcome.broken() == null ? 0 : ExitCode.VIOLATED.code();
+        shell.note(outcome.formatVerdict());
+        return outcome.violation() == null ? 0 : ExitCode.VIOLATED.code();
     }
 
     private int run(long first, long last) {
@@ -207,10 +209,10 @@ public final class SimulateCommand implements Callable<Integer> {
         try (StopSignal stop = new StopSignal(shell)) {
             for (long n = 0; n <= last - first && !stop.isAsked(); n++) {
                 ClusterRun.Options options = options(first + n);
-                Outcome outcome = ClusterRun.run(options, result.coverage);
+                SeedResult outcome = ClusterRun.run(options, result.coverage);
                 result.add(outcome);
-                if (outcome.broken() != null) {
-                    progress.say(outcome.report());
+                if (outcome.violation() != null) {
+                    progress.say(outcome.formatReport());
                     if (shrink && result.shortest == null) {
                         long fromNs = System.nanoTime();
                         result.shortest = ScheduleShrinker.of(options, RUNS_MAX, stop::isAsked);

@@ -10,7 +10,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.node.sim.Coverage;
 import kvctl.node.sim.ScheduleShrinker;
 import kvctl.sim.FaultSchedule;
-import kvctl.sim.Outcome;
+import kvctl.sim.SeedResult;
 
 /** Accumulates the outcomes of all simulated seeds and writes them in the selected output format. */
 final class SimulateResult {
@@ -28,11 +28,11 @@ final class SimulateResult {
     private long simulatedMs;
     private long firstFailed = -1;
 
-    void add(Outcome outcome) {
+    void add(SeedResult outcome) {
         seeds++;
         events += outcome.events();
         simulatedMs += outcome.simulatedMs();
-        if (outcome.broken() != null) {
+        if (outcome.violation() != null) {
             failed++;
             firstFailed = firstFailed < 0 ? outcome.seed() : firstFailed;
         }
@@ -145,15 +145,16 @@ final class SimulateResult {
         json.open('{').name("seed").number(shortest.outcome().seed());
         json.name("of").number(shortest.of()).name("runs").number(shortest.runs());
         json.name("minimal").bool(shortest.isMinimal());
-        json.name("broken").text(shortest.outcome().broken().getMessage());
-        json.name("again").text(shortest.outcome().again() + shortest.outcome().seed());
+        json.name("broken").text(shortest.outcome().violation().getMessage());
+        json.name("again")
+                .text(shortest.outcome().rerunCommand() + shortest.outcome().seed());
         json.name("faults").open('[');
-        for (FaultSchedule.Row row : shortest.faults()) {
+        for (FaultSchedule.InjectedFault row : shortest.faults()) {
             json.open('{').name("number").number(row.number());
-            json.name("fault").text(row.kind().word()).name("text").text(row.text());
+            json.name("fault").text(row.kind().cliName()).name("text").text(row.description());
             if (row.atUs() != FaultSchedule.ALWAYS) {
                 json.name("at_ms").number(row.atUs() / 1000.0);
-                json.name("for_ms").number(row.lastsUs() / 1000.0);
+                json.name("for_ms").number(row.durationUs() / 1000.0);
             }
             json.close('}');
         }

@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * seed N.
  */
 final class SimulatedScriptsTest {
-    private static final SeedRange SEEDS = SeedRange.asked(System.getProperties(), 3);
+    private static final SeedRange SEEDS = SeedRange.fromProperties(System.getProperties(), 3);
 
     @TempDir
     static Path home;

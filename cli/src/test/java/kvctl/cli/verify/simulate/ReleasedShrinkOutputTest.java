@@ -11,7 +11,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.node.sim.ScheduleShrinker;
 import kvctl.sim.Fault;
 import kvctl.sim.FaultSchedule;
-import kvctl.sim.Outcome;
+import kvctl.sim.SeedResult;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -21,11 +21,11 @@ import org.junit.jupiter.api.Test;
 final class ReleasedShrinkOutputTest {
     @Test
     void shrunkFailureKeepsItsFields() throws IOException {
-        Outcome failure = new Outcome(1, null, new IllegalStateException("failed"), 1, 1, 1, List.of(), "", "");
+        SeedResult failure = new SeedResult(1, null, new IllegalStateException("failed"), 1, 1, 1, List.of(), "", "");
         SimulateResult result = new SimulateResult();
         result.add(failure);
         result.shortest = new ScheduleShrinker(
-                List.of(new FaultSchedule.Row(1, Fault.Kind.KILL, "n1", 1, 1)), 1, 1, true, failure);
+                List.of(new FaultSchedule.InjectedFault(1, Fault.Kind.KILL, "n1", 1, 1)), 1, 1, true, failure);
         TestConsole console = new TestConsole();
 
         result.write(new Shell(console.console(), Settings.of(Map.of()).withFormat(Format.JSON)), 1, false);

@@ -26,7 +26,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * {@code -Dkvctl.seed=N} runs only seed N.
  */
 final class SimulatedCasesTest {
-    private static final SeedRange SEEDS = SeedRange.asked(System.getProperties(), 3);
+    private static final SeedRange SEEDS = SeedRange.fromProperties(System.getProperties(), 3);
 
     @TestFactory
     Stream<DynamicTest> everyCasePasses() {

@@ -4,7 +4,7 @@ package kvctl.sim;
  * The safety and liveness properties that every simulated run must satisfy. The first five are from Figure 3 of the
  * Raft paper.
  */
-public enum Property {
+public enum RaftProperty {
     ELECTION_SAFETY("at most one leader can be elected in a given term"),
     LEADER_APPEND_ONLY("a leader never overwrites or deletes entries in its log"),
     LOG_MATCHING("entries with the same index and term are equal, and so are all before them"),
@@ -27,13 +27,13 @@ public enum Property {
     NODE_INVARIANT("no check inside a node fails"),
     CONVERGENCE("after all faults have healed, the group answers and all replicas become equal");
 
-    private final String meaning;
+    private final String description;
 
-    Property(String meaning) {
-        this.meaning = meaning;
+    RaftProperty(String description) {
+        this.description = description;
     }
 
-    public String meaning() {
-        return meaning;
+    public String description() {
+        return description;
     }
 }

@@ -3,11 +3,11 @@ package kvctl.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
-import kvctl.raft.RaftStatus.Stretch;
+import kvctl.raft.RaftStatus.TermRun;
 import org.junit.jupiter.api.Test;
 
 /** Tests how {@link RaftLog} summarizes its entries as runs of the same term. */
-class StretchesTest {
+class TermRunsTest {
     private final RaftLog log = new RaftLog(new Store.LogStart(10, 2), List.of(), Members.of(List.of(1)));
 
     private void append(long... terms) {
@@ -17,10 +17,10 @@ class StretchesTest {
     }
 
     @Test
-    void theLastOnesAreToldTheOldestFirst() {
-        assertThat(log.stretches(5)).isEmpty();
+    void returnsLastTermRunsOldestFirst() {
+        assertThat(log.lastTermRuns(5)).isEmpty();
         append(2, 2, 4, 4, 4, 7);
-        assertThat(log.stretches(5)).containsExactly(new Stretch(11, 2), new Stretch(13, 4), new Stretch(16, 7));
-        assertThat(log.stretches(2)).containsExactly(new Stretch(13, 4), new Stretch(16, 7));
+        assertThat(log.lastTermRuns(5)).containsExactly(new TermRun(11, 2), new TermRun(13, 4), new TermRun(16, 7));
+        assertThat(log.lastTermRuns(2)).containsExactly(new TermRun(13, 4), new TermRun(16, 7));
     }
 }

@@ -17,14 +17,14 @@ import org.junit.jupiter.api.Test;
  * implementation survives, such as a disk that silently loses acknowledged writes or a network that forges messages,
  * and expects a violation of the matching property.
  */
-class ChecksCanFailTest {
+class InvariantCheckerTest {
 
     /**
      * Runs a cluster with the given seed and applies {@code sabotage} every half second. Returns the first violated
      * property, or null if there is none.
      */
-    private static Property firstBroken(long seed, Consumer<SimCluster> sabotage) {
-        SimCluster cluster = SimCluster.started(seed, 3);
+    private static RaftProperty firstViolatedProperty(long seed, Consumer<SimCluster> sabotage) {
+        SimCluster cluster = SimCluster.createAndStart(seed, 3);
         try {
             for (int i = 0; i < 60; i++) {
                 int leader = cluster.leader();
@@ -35,17 +35,17 @@ class ChecksCanFailTest {
                 sabotage.accept(cluster);
             }
             return null;
-        } catch (Violation violation) {
+        } catch (PropertyViolationException violation) {
             return violation.property();
         } catch (IllegalStateException invariant) {
-            return Property.NODE_INVARIANT;
+            return RaftProperty.NODE_INVARIANT;
         }
     }
 
-    private static TreeSet<Property> broken(Consumer<SimCluster> sabotage) {
-        TreeSet<Property> properties = new TreeSet<>();
+    private static TreeSet<RaftProperty> violatedProperties(Consumer<SimCluster> sabotage) {
+        TreeSet<RaftProperty> properties = new TreeSet<>();
         for (long seed = 1; seed <= 8; seed++) {
-            Property property = firstBroken(seed, sabotage);
+            RaftProperty property = firstViolatedProperty(seed, sabotage);
             if (property != null) {
                 properties.add(property);
             }
@@ -54,27 +54,27 @@ class ChecksCanFailTest {
     }
 
     @Test
-    void aWorldInOrderBreaksNothing() {
-        assertThat(broken(cluster -> {})).isEmpty();
+    void faultFreeRunViolatesNoProperty() {
+        assertThat(violatedProperties(cluster -> {})).isEmpty();
     }
 
     @Test
-    void disksThatLoseAcknowledgedWritesUnnoticedAreFound() {
-        assertThat(broken(cluster -> {
+    void silentLossOfDurableWritesIsReported() {
+        assertThat(violatedProperties(cluster -> {
                     for (int nodeId : cluster.nodeIds()) {
-                        cluster.crash(nodeId, SimDisk.Comeback.ROLLED_BACK_UNNOTICED);
+                        cluster.crash(nodeId, SimDisk.CrashOutcome.ROLLED_BACK_UNDETECTED);
                         cluster.start(nodeId);
                     }
                 }))
                 .isNotEmpty()
                 .isSubsetOf(
-                        Property.STATE_MACHINE_SAFETY,
-                        Property.LEADER_COMPLETENESS,
-                        Property.LOG_MATCHING,
-                        Property.ELECTION_SAFETY,
-                        Property.ANSWER_IS_TRUE,
-                        Property.COMMITTED_IS_DURABLE,
-                        Property.NODE_INVARIANT);
+                        RaftProperty.STATE_MACHINE_SAFETY,
+                        RaftProperty.LEADER_COMPLETENESS,
+                        RaftProperty.LOG_MATCHING,
+                        RaftProperty.ELECTION_SAFETY,
+                        RaftProperty.ANSWER_IS_TRUE,
+                        RaftProperty.COMMITTED_IS_DURABLE,
+                        RaftProperty.NODE_INVARIANT);
     }
 
     /**
@@ -82,10 +82,10 @@ class ChecksCanFailTest {
      * wrong results (HAZARDS D4).
      */
     @Test
-    void D4_disksThatLoseWritesAndNoticeItBreakNothing() {
-        assertThat(broken(cluster -> {
+    void D4_detectedDiskRollbackViolatesNoProperty() {
+        assertThat(violatedProperties(cluster -> {
                     for (int nodeId : cluster.nodeIds()) {
-                        cluster.crash(nodeId, SimDisk.Comeback.ROLLED_BACK);
+                        cluster.crash(nodeId, SimDisk.CrashOutcome.ROLLED_BACK);
                         cluster.start(nodeId);
                     }
                 }))
@@ -93,8 +93,8 @@ class ChecksCanFailTest {
     }
 
     @Test
-    void forgedVotesAreFound() {
-        assertThat(broken(cluster -> {
+    void forgedVotesViolateElectionSafety() {
+        assertThat(violatedProperties(cluster -> {
                     for (SimNode node : cluster.nodes()) {
                         long term = node.status(SimCluster.GROUP).currentTerm();
                         for (int from : cluster.nodeIds()) {
@@ -106,7 +106,7 @@ class ChecksCanFailTest {
                     forgeElection(cluster);
                     cluster.heal();
                 }))
-                .contains(Property.ELECTION_SAFETY);
+                .contains(RaftProperty.ELECTION_SAFETY);
     }
 
     /** Sends forged votes to every isolated node, so that each one considers itself elected. */
@@ -124,8 +124,8 @@ class ChecksCanFailTest {
     }
 
     @Test
-    void forgedAcknowledgementsAreFound() {
-        assertThat(broken(cluster -> {
+    void forgedAcknowledgementsViolateCommitDurability() {
+        assertThat(violatedProperties(cluster -> {
                     int leader = cluster.leader();
                     if (leader == 0) {
                         return;
@@ -145,12 +145,12 @@ class ChecksCanFailTest {
                     cluster.runFor(5);
                     cluster.heal();
                 }))
-                .contains(Property.COMMITTED_IS_DURABLE);
+                .contains(RaftProperty.COMMITTED_IS_DURABLE);
     }
 
     @Test
-    void forgedEntriesAreFound() {
-        assertThat(broken(cluster -> {
+    void forgedEntriesViolateLogMatching() {
+        assertThat(violatedProperties(cluster -> {
                     int leader = cluster.leader();
                     if (leader == 0) {
                         return;
@@ -158,25 +158,26 @@ class ChecksCanFailTest {
                     SimNode follower = cluster.node(leader % 3 + 1);
                     long last = follower.status(SimCluster.GROUP).lastLogIndex();
                     long term = follower.status(SimCluster.GROUP).currentTerm();
-                    long lastTerm = follower.disk().current(SimCluster.GROUP).lastTerm();
+                    long lastTerm =
+                            follower.disk().currentState(SimCluster.GROUP).lastTerm();
                     Entry forged = Entry.command(last + 1, term, new byte[] {1, 2, 3});
                     follower.receive(
                             SimCluster.GROUP,
                             leader,
                             new AppendEntries(term, leader, last, lastTerm, List.of(forged), last, last + 1, 1));
                 }))
-                .contains(Property.LOG_MATCHING);
+                .contains(RaftProperty.LOG_MATCHING);
     }
 
     @Test
-    void forgedRoundsAreFoundAsStaleReads() {
-        assertThat(broken(cluster -> {
-                    int old = cluster.leader();
-                    if (old == 0) {
+    void forgedHeartbeatRepliesAreReportedAsStaleReads() {
+        assertThat(violatedProperties(cluster -> {
+                    int oldLeader = cluster.leader();
+                    if (oldLeader == 0) {
                         return;
                     }
-                    cluster.isolate(old);
-                    cluster.until(() -> cluster.leader() != old && cluster.leader() != 0, 3_000);
+                    cluster.isolate(oldLeader);
+                    cluster.runUntil(() -> cluster.leader() != oldLeader && cluster.leader() != 0, 3_000);
                     cluster.propose(cluster.leader(), 8);
                     cluster.runFor(100);
                     cluster.heal();
@@ -184,26 +185,27 @@ class ChecksCanFailTest {
                 }))
                 .as("without forging, a deposed leader grants nothing")
                 .isEmpty();
-        assertThat(broken(ChecksCanFailTest::forgeRounds)).contains(Property.LINEARIZABLE_READ);
+        assertThat(violatedProperties(InvariantCheckerTest::forgeHeartbeatReplies))
+                .contains(RaftProperty.LINEARIZABLE_READ);
     }
 
-    private static void forgeRounds(SimCluster cluster) {
-        int old = cluster.leader();
-        if (old == 0) {
+    private static void forgeHeartbeatReplies(SimCluster cluster) {
+        int oldLeader = cluster.leader();
+        if (oldLeader == 0) {
             return;
         }
-        SimNode node = cluster.node(old);
+        SimNode node = cluster.node(oldLeader);
         long term = node.status(SimCluster.GROUP).currentTerm();
-        cluster.isolate(old);
+        cluster.isolate(oldLeader);
         for (int i = 0; i < 300; i++) {
             cluster.runFor(10);
             for (int from : cluster.nodeIds()) {
                 node.receive(SimCluster.GROUP, from, new AppendEntriesReply(term, true, 1, 0, 0, 1_000_000, true, 300));
             }
             int leader = cluster.leader();
-            if (leader != old) {
+            if (leader != oldLeader) {
                 cluster.propose(leader, 8);
-                cluster.read(old, () -> {});
+                cluster.read(oldLeader, () -> {});
             }
         }
         cluster.heal();
@@ -213,14 +215,14 @@ class ChecksCanFailTest {
      * Returns true if an isolated leader whose clock runs at {@code rate} serves a stale lease read while the other
      * nodes elect a new leader and commit writes.
      */
-    private static boolean leaseBreaks(long seed, double rate, double othersRate) {
+    private static boolean servesStaleLeaseRead(long seed, double rate, double othersRate) {
         SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.Options.of(3));
-        cluster.nodeIds().forEach(id -> cluster.node(id).clock(id == 1 ? rate : othersRate, 0));
+        cluster.nodeIds().forEach(id -> cluster.node(id).setClock(id == 1 ? rate : othersRate, 0));
         cluster.startAll();
         try {
             for (int i = 0; i < 10; i++) {
                 cluster.awaitLeader(3_000);
-                if (!cluster.until(() -> transferred(cluster), 3_000)) {
+                if (!cluster.runUntil(() -> transferLeadershipToNode1(cluster), 3_000)) {
                     continue;
                 }
                 cluster.runFor(200);
@@ -230,21 +232,21 @@ class ChecksCanFailTest {
                     if (cluster.leader() != 1) {
                         cluster.propose(cluster.leader(), 8);
                     }
-                    cluster.read(1, SimCluster.Way.LEASE, () -> {});
+                    cluster.read(1, SimCluster.ReadMode.LEASE, () -> {});
                 }
                 cluster.heal();
             }
             return false;
-        } catch (Violation violation) {
-            assertThat(violation.property()).isEqualTo(Property.LINEARIZABLE_READ);
+        } catch (PropertyViolationException violation) {
+            assertThat(violation.property()).isEqualTo(RaftProperty.LINEARIZABLE_READ);
             return true;
         }
     }
 
-    private static boolean transferred(SimCluster cluster) {
+    private static boolean transferLeadershipToNode1(SimCluster cluster) {
         int leader = cluster.leader();
         if (leader > 1) {
-            cluster.transfer(leader, 1);
+            cluster.transferLeadership(leader, 1);
         }
         return leader == 1;
     }
@@ -254,10 +256,10 @@ class ChecksCanFailTest {
      * two.
      */
     @Test
-    void C6_leasesHoldWithinTheirBoundAndBreakBeyondIt() {
-        assertThat(LongStream.rangeClosed(1, 10).filter(seed -> leaseBreaks(seed, 0.95, 1.05)))
+    void C6_leaseReadsAreSafeOnlyWithinClockDriftBound() {
+        assertThat(LongStream.rangeClosed(1, 10).filter(seed -> servesStaleLeaseRead(seed, 0.95, 1.05)))
                 .isEmpty();
-        assertThat(LongStream.rangeClosed(1, 10).filter(seed -> leaseBreaks(seed, 0.5, 1)))
+        assertThat(LongStream.rangeClosed(1, 10).filter(seed -> servesStaleLeaseRead(seed, 0.5, 1)))
                 .hasSizeGreaterThan(5);
     }
 }

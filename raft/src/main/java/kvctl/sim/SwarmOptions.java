@@ -17,7 +17,7 @@ import kvctl.raft.RaftConfig;
  * @param readMs the mean time between reads, or 0 for no reads
  * @param commandBytes the upper bound on the random payload of a command, which follows its 8-byte id
  */
-public record Swarm(
+public record SwarmOptions(
         int nodes,
         int chaosMs,
         LinkFaults links,
@@ -28,35 +28,35 @@ public record Swarm(
         int readMs,
         int commandBytes) {
     /** The minimum election timeout. The maximum is twice as long. */
-    static final int ELECTION_MS = 300;
+    static final int MIN_ELECTION_TIMEOUT_MS = 300;
 
     /** Generates the random configuration of a seed. */
-    public static Swarm draw(int nodes, RandomGenerator random) {
-        SwarmRandom dice = new SwarmRandom(random, ELECTION_MS);
-        return new Swarm(
+    public static SwarmOptions generate(int nodes, RandomGenerator random) {
+        SwarmRandom choices = new SwarmRandom(random, MIN_ELECTION_TIMEOUT_MS);
+        return new SwarmOptions(
                 nodes,
-                dice.oneOf(3_000, 6_000, 15_000),
-                LinkFaults.draw(dice),
-                limits(dice),
-                dice.oneOf(0, 100, 2_000),
-                FaultRates.draw(dice),
-                dice.oneOf(2, 10, 30, 100),
-                dice.maybeOneOf(10, 50),
-                dice.oneOf(8, 30, 300));
+                choices.oneOf(3_000, 6_000, 15_000),
+                LinkFaults.generate(choices),
+                generateLimits(choices),
+                choices.oneOf(0, 100, 2_000),
+                FaultRates.generate(choices),
+                choices.oneOf(2, 10, 30, 100),
+                choices.zeroOrOneOf(10, 50),
+                choices.oneOf(8, 30, 300));
     }
 
-    private static RaftConfig.Limits limits(SwarmRandom dice) {
-        int snapshotEntries = dice.oneOf(1, 3, 10, 50, 1_000_000);
+    private static RaftConfig.Limits generateLimits(SwarmRandom choices) {
+        int snapshotEntries = choices.oneOf(1, 3, 10, 50, 1_000_000);
         return new RaftConfig.Limits(
-                dice.oneOf(1, 200, 4_000, 1 << 20),
-                dice.oneOf(1, 2, 8, 64),
-                dice.oneOf(1, 2_000, 1 << 20),
-                dice.oneOf(500, 20_000, 1 << 20),
-                dice.oneOf(1, 10, 1_000),
-                dice.oneOf(1, 500, 1 << 20),
+                choices.oneOf(1, 200, 4_000, 1 << 20),
+                choices.oneOf(1, 2, 8, 64),
+                choices.oneOf(1, 2_000, 1 << 20),
+                choices.oneOf(500, 20_000, 1 << 20),
+                choices.oneOf(1, 10, 1_000),
+                choices.oneOf(1, 500, 1 << 20),
                 snapshotEntries,
-                dice.oneOf(300, 10_000, 16 << 20),
-                Math.min(dice.oneOf(0, 1, 5, 20), snapshotEntries - 1),
-                dice.oneOf(16, 200, 100_000));
+                choices.oneOf(300, 10_000, 16 << 20),
+                Math.min(choices.oneOf(0, 1, 5, 20), snapshotEntries - 1),
+                choices.oneOf(16, 200, 100_000));
     }
 }

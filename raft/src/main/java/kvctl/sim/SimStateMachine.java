@@ -15,7 +15,7 @@ import kvctl.raft.StateMachine;
  * commands have the same hash, so any reordered, lost or repeated command is detected. Snapshots are padded to a given
  * size with bytes derived from the hash, so a chunk from a different snapshot is detected too.
  */
-public final class SimMachine implements StateMachine {
+public final class SimStateMachine implements StateMachine {
     /**
      * The immutable state of the simulated state machine.
      *
@@ -27,7 +27,7 @@ public final class SimMachine implements StateMachine {
     public record State(long index, long term, long hash, long commands) {
         static final State EMPTY = new State(0, 0, 0, 0);
 
-        State after(Entry entry) {
+        State afterApplying(Entry entry) {
             boolean command = entry.kind() == Entry.Kind.COMMAND;
             return new State(
                     entry.index(),
@@ -40,12 +40,12 @@ public final class SimMachine implements StateMachine {
     /**
      * Receives a callback for each applied entry, then one for the whole batch, and one for each installed snapshot.
      */
-    interface Watcher {
-        void applied(int groupId, int nodeId, Entry entry, State after);
+    interface Listener {
+        void onEntryApplied(int groupId, int nodeId, Entry entry, State after);
 
-        void applied(int groupId, int nodeId, List<Entry> entries);
+        void onBatchApplied(int groupId, int nodeId, List<Entry> entries);
 
-        void installed(int groupId, int nodeId, State state);
+        void onSnapshotInstalled(int groupId, int nodeId, State state);
     }
 
     private static final int HEADER_BYTES = 4 * Long.BYTES;
@@ -54,8 +54,8 @@ public final class SimMachine implements StateMachine {
     private final int nodeId;
     private final SimDisk disk;
     private final int snapshotBytes;
-    private final Members first;
-    private final Watcher watcher;
+    private final Members initialMembers;
+    private final Listener listener;
     private State state;
 
     /**
@@ -63,14 +63,15 @@ public final class SimMachine implements StateMachine {
      *
      * @param initialMembers the initial membership of the group, which snapshots omit
      */
-    SimMachine(int groupId, int nodeId, SimDisk disk, int snapshotBytes, Members first, Watcher watcher) {
+    SimStateMachine(
+            int groupId, int nodeId, SimDisk disk, int snapshotBytes, Members initialMembers, Listener listener) {
         this.groupId = groupId;
         this.nodeId = nodeId;
         this.disk = disk;
         this.snapshotBytes = snapshotBytes;
-        this.first = first;
-        this.watcher = watcher;
-        this.state = disk.state(groupId);
+        this.initialMembers = initialMembers;
+        this.listener = listener;
+        this.state = disk.appliedState(groupId);
     }
 
     public State state() {
@@ -96,49 +97,49 @@ public final class SimMachine implements StateMachine {
         List<Object> replies = new ArrayList<>();
         for (Entry entry : entries) {
             Invariant.check(entry.index() == state.index() + 1, "applied in order", entry.index(), state.index());
-            state = state.after(entry);
-            watcher.applied(groupId, nodeId, entry, state);
-            replies.add(entry.kind() == Entry.Kind.COMMAND ? reply(entry.command()) : null);
+            state = state.afterApplying(entry);
+            listener.onEntryApplied(groupId, nodeId, entry, state);
+            replies.add(entry.kind() == Entry.Kind.COMMAND ? replyFor(entry.command()) : null);
         }
-        watcher.applied(groupId, nodeId, entries);
-        disk.write(groupId, state, null);
+        listener.onBatchApplied(groupId, nodeId, entries);
+        disk.writeAppliedState(groupId, state, null);
         return replies;
     }
 
-    static Object reply(byte[] command) {
+    static Object replyFor(byte[] command) {
         return Trace.mix(1, command);
     }
 
     @Override
-    public Source openSnapshot() {
-        Members members = disk.members(groupId);
-        byte[] told = members == null || members.equals(first) ? new byte[0] : members.toBytes();
-        return new Dump(state, snapshotBytes, told);
+    public SnapshotSource openSnapshot() {
+        Members members = disk.loadMembers(groupId);
+        byte[] memberBytes = members == null || members.equals(initialMembers) ? new byte[0] : members.toBytes();
+        return new InMemorySnapshotSource(state, snapshotBytes, memberBytes);
     }
 
     @Override
-    public Sink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
-        return new Receiving(lastIncludedIndex, lastIncludedTerm);
+    public SnapshotSink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
+        return new InMemorySnapshotSink(lastIncludedIndex, lastIncludedTerm);
     }
 
-    private static byte[] dump(State state, int fillBytes) {
-        ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + fillBytes);
+    private static byte[] serialize(State state, int paddingBytes) {
+        ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + paddingBytes);
         bytes.putLong(state.index()).putLong(state.term()).putLong(state.hash()).putLong(state.commands());
-        for (int i = 0; i < fillBytes; i++) {
+        for (int i = 0; i < paddingBytes; i++) {
             bytes.put((byte) Trace.mix(state.hash(), i));
         }
         return bytes.array();
     }
 
-    private static final class Dump implements Source {
+    private static final class InMemorySnapshotSource implements SnapshotSource {
         private final State state;
-        private final ByteBuffer rest;
-        private final List<Entry> behind = new ArrayList<>();
+        private final ByteBuffer unread;
+        private final List<Entry> retainedEntries = new ArrayList<>();
 
-        Dump(State state, int fillBytes, byte[] members) {
+        InMemorySnapshotSource(State state, int paddingBytes, byte[] members) {
             this.state = state;
-            this.rest = ByteBuffer.allocate(HEADER_BYTES + fillBytes + members.length)
-                    .put(dump(state, fillBytes))
+            this.unread = ByteBuffer.allocate(HEADER_BYTES + paddingBytes + members.length)
+                    .put(serialize(state, paddingBytes))
                     .put(members)
                     .flip();
         }
@@ -155,43 +156,43 @@ public final class SimMachine implements StateMachine {
 
         @Override
         public byte[] read(int maxBytes) {
-            byte[] chunk = new byte[Math.min(maxBytes, rest.remaining())];
-            rest.get(chunk);
+            byte[] chunk = new byte[Math.min(maxBytes, unread.remaining())];
+            unread.get(chunk);
             return chunk;
         }
 
         @Override
-        public void keep(List<Entry> entries) {
-            behind.addAll(entries);
+        public void retainEntries(List<Entry> entries) {
+            retainedEntries.addAll(entries);
         }
 
         @Override
-        public List<Entry> kept(long index, long maxBytes) {
+        public List<Entry> readRetainedEntries(long index, long maxBytes) {
             List<Entry> found = new ArrayList<>();
             long bytes = 0;
-            for (int i = (int) (index - state.index() - 1); i < behind.size(); i++) {
-                bytes += behind.get(i).sizeBytes();
+            for (int i = (int) (index - state.index() - 1); i < retainedEntries.size(); i++) {
+                bytes += retainedEntries.get(i).sizeBytes();
                 if (bytes > maxBytes && !found.isEmpty()) {
                     break;
                 }
-                found.add(behind.get(i));
+                found.add(retainedEntries.get(i));
             }
             return found;
         }
 
         @Override
         public void close() {
-            rest.position(rest.limit());
+            unread.position(unread.limit());
         }
     }
 
-    private final class Receiving implements Sink {
+    private final class InMemorySnapshotSink implements SnapshotSink {
         private final long lastIncludedIndex;
         private final long lastIncludedTerm;
         private final ByteArrayOutputStream received = new ByteArrayOutputStream();
         private boolean open = true;
 
-        Receiving(long lastIncludedIndex, long lastIncludedTerm) {
+        InMemorySnapshotSink(long lastIncludedIndex, long lastIncludedTerm) {
             this.lastIncludedIndex = lastIncludedIndex;
             this.lastIncludedTerm = lastIncludedTerm;
         }
@@ -216,14 +217,14 @@ public final class SimMachine implements StateMachine {
             int stateBytes = HEADER_BYTES + snapshotBytes;
             Invariant.check(
                     bytes.capacity() >= stateBytes
-                            && ByteBuffer.wrap(dump(next, snapshotBytes))
+                            && ByteBuffer.wrap(serialize(next, snapshotBytes))
                                     .equals(ByteBuffer.wrap(bytes.array(), 0, stateBytes)),
                     "snapshot is whole");
-            byte[] told = Arrays.copyOfRange(bytes.array(), stateBytes, bytes.capacity());
+            byte[] memberBytes = Arrays.copyOfRange(bytes.array(), stateBytes, bytes.capacity());
             Invariant.check(next.index() > state.index(), "no way back in time", next.index(), state.index());
             state = next;
-            disk.write(groupId, state, told.length == 0 ? first : Members.of(told));
-            watcher.installed(groupId, nodeId, state);
+            disk.writeAppliedState(groupId, state, memberBytes.length == 0 ? initialMembers : Members.of(memberBytes));
+            listener.onSnapshotInstalled(groupId, nodeId, state);
         }
 
         @Override

@@ -18,16 +18,16 @@ import kvctl.raft.Message.RequestVoteReply;
  * A test harness for a single Raft replica, node 1 of n, with an in-memory store and state machine. The test plays all
  * other nodes. Each input runs its own event-loop iteration, except between {@link #startBatch} and {@link #endBatch}.
  */
-final class Bench implements Outbox, Store {
+final class RaftHarness implements Outbox, Store {
     static final int GROUP = 1;
     static final int HEARTBEAT_MS = 50;
     static final int ELECTION_MIN_MS = 300;
     static final int ELECTION_MAX_MS = 600;
 
-    record Sent(int to, Message message) {}
+    record SentMessage(int to, Message message) {}
 
     /** A state machine whose state is the list of all applied commands. The result of a command is its own text. */
-    static final class Machine implements StateMachine {
+    static final class ListStateMachine implements StateMachine {
         final List<String> applied = new ArrayList<>();
         long index;
         long term;
@@ -59,23 +59,23 @@ final class Bench implements Outbox, Store {
         }
 
         @Override
-        public Source openSnapshot() {
+        public SnapshotSource openSnapshot() {
             byte[] bytes = String.join(",", applied).getBytes(UTF_8);
             long lastIndex = index;
             long lastTerm = term;
-            return new Source() {
-                private final List<Entry> behind = new ArrayList<>();
+            return new SnapshotSource() {
+                private final List<Entry> retained = new ArrayList<>();
                 private int offset;
 
                 @Override
-                public void keep(List<Entry> entries) {
-                    behind.addAll(entries);
+                public void retainEntries(List<Entry> entries) {
+                    retained.addAll(entries);
                 }
 
                 @Override
-                public List<Entry> kept(long from, long maxBytes) {
+                public List<Entry> readRetainedEntries(long from, long maxBytes) {
                     long[] bytes = {0};
-                    return behind.stream()
+                    return retained.stream()
                             .filter(entry -> entry.index() >= from)
                             .limit(3)
                             .takeWhile(entry ->
@@ -108,9 +108,9 @@ final class Bench implements Outbox, Store {
         }
 
         @Override
-        public Sink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
+        public SnapshotSink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
             StringBuilder received = new StringBuilder();
-            return new Sink() {
+            return new SnapshotSink() {
                 @Override
                 public void write(byte[] chunk) {
                     received.append(new String(chunk, UTF_8));
@@ -133,109 +133,109 @@ final class Bench implements Outbox, Store {
     }
 
     /** A callback that records the outcome of a proposal or read, and how often it was invoked. */
-    static final class Answer implements CompletionCallback {
+    static final class RecordingCallback implements CompletionCallback {
         Object reply;
         long index;
         Failure failure;
-        int answers;
+        int callCount;
 
         @Override
-        public void done(long atIndex, Object withReply) {
+        public void onSuccess(long atIndex, Object withReply) {
             index = atIndex;
             reply = withReply;
-            answers++;
+            callCount++;
         }
 
         @Override
-        public void failed(Failure why) {
-            failure = why;
-            answers++;
+        public void onFailure(Failure reason) {
+            failure = reason;
+            callCount++;
         }
 
-        boolean isDone() {
+        boolean hasSucceeded() {
             return index > 0;
         }
     }
 
-    final Machine machine = new Machine();
+    final ListStateMachine machine = new ListStateMachine();
     /** All sent messages and saves, in the order in which they happened. */
-    final List<Object> order = new ArrayList<>();
+    final List<Object> events = new ArrayList<>();
 
-    final List<Sent> sent = new ArrayList<>();
+    final List<SentMessage> sent = new ArrayList<>();
     private int voters;
     private final RaftConfig.Limits limits;
     private HardState hardState = HardState.INITIAL;
-    private LogStart logStart = LogStart.BEGINNING;
+    private LogStart logStart = LogStart.INITIAL;
     private final List<Entry> log = new ArrayList<>();
-    private boolean forgetful;
-    private long replica;
-    private long committed;
+    private boolean recovering;
+    private long replicaId;
+    private long commitIndex;
     /**
      * The membership stored with the applied state. {@link #snapshotMembers} replaces it when a snapshot is installed.
      */
-    Members kept;
+    Members storedMembers;
 
-    Members inSnapshot;
+    Members snapshotMembers;
     boolean failsToSave;
     boolean recovered;
-    private boolean held;
-    MultiRaft turn;
+    private boolean batching;
+    MultiRaft multiRaft;
     long nowMs = 10_000;
 
-    Bench(int voters) {
+    RaftHarness(int voters) {
         this(voters, RaftConfig.Limits.DEFAULT);
     }
 
-    Bench(int voters, RaftConfig.Limits limits) {
+    RaftHarness(int voters, RaftConfig.Limits limits) {
         this.voters = voters;
         this.limits = limits;
     }
 
     // --- initial state ---
 
-    Bench term(long currentTerm, int votedFor) {
+    RaftHarness withHardState(long currentTerm, int votedFor) {
         hardState = new HardState(currentTerm, votedFor);
         return this;
     }
 
     /** Sets the stored log to one command entry for each of the given terms. */
-    Bench log(long... terms) {
+    RaftHarness withLog(long... terms) {
         log.clear();
         log.addAll(entries(1, terms));
         return this;
     }
 
     /** Appends a membership configuration entry to the stored log. */
-    Bench log(Members members) {
+    RaftHarness withLog(Members members) {
         long term = log.isEmpty() ? 1 : log.get(log.size() - 1).term();
         log.add(Entry.members(log.size() + 1, term, members));
         return this;
     }
 
     /** Sets the commit index that is recorded on disk. */
-    Bench committed(long index) {
-        committed = index;
+    RaftHarness withCommitIndex(long index) {
+        commitIndex = index;
         return this;
     }
 
-    Bench forgetful() {
-        forgetful = true;
+    RaftHarness recovering() {
+        recovering = true;
         return this;
     }
 
     /** Makes the replica join an existing group with the given replica id. */
-    Bench joining(long number) {
-        replica = number;
+    RaftHarness joiningAs(long id) {
+        replicaId = id;
         return this;
     }
 
     /** Sets the number of initial voters that the node is configured with at its next start. */
-    Bench voters(int count) {
+    RaftHarness withVoters(int count) {
         voters = count;
         return this;
     }
 
-    Bench start() {
+    RaftHarness start() {
         return start(ELECTION_MIN_MS);
     }
 
@@ -243,12 +243,12 @@ final class Bench implements Outbox, Store {
      * Starts the replica like {@link #start}, but without backdating the start, so it is still in the period in which
      * it refuses to vote.
      */
-    Bench started() {
+    RaftHarness startWithoutBackdating() {
         return start(0);
     }
 
-    private Bench start(int agoMs) {
-        turn = new MultiRaft(1, this, this);
+    private RaftHarness start(int agoMs) {
+        multiRaft = new MultiRaft(1, this, this);
         RaftConfig config = new RaftConfig(
                 1,
                 IntStream.rangeClosed(1, voters).boxed().toList(),
@@ -258,7 +258,7 @@ final class Bench implements Outbox, Store {
                 limits);
         // Backdate the start so that the replica already grants votes, but let its first election timeout expire as if
         // it had started now.
-        turn.add(GROUP, config, machine, shortestTimeouts(agoMs), nowMs - agoMs);
+        multiRaft.addGroup(GROUP, config, machine, shortestTimeouts(agoMs), nowMs - agoMs);
         return this;
     }
 
@@ -266,9 +266,9 @@ final class Bench implements Outbox, Store {
      * Returns a random source that always picks the minimum election timeout, except that the first one is longer by
      * {@code firstExtraMs}.
      */
-    private static RandomGenerator shortestTimeouts(int firstIsLongerBy) {
+    private static RandomGenerator shortestTimeouts(int firstExtraMs) {
         return new RandomGenerator() {
-            private int more = firstIsLongerBy;
+            private int extraMs = firstExtraMs;
 
             @Override
             public long nextLong() {
@@ -277,8 +277,8 @@ final class Bench implements Outbox, Store {
 
             @Override
             public int nextInt(int origin, int bound) {
-                int drawn = origin + more;
-                more = 0;
+                int drawn = origin + extraMs;
+                extraMs = 0;
                 return drawn;
             }
         };
@@ -299,36 +299,36 @@ final class Bench implements Outbox, Store {
 
     // --- inputs; each returns the resulting messages or the recorded outcome ---
 
-    List<Sent> receive(int from, Message message) {
-        turn.receive(GROUP, from, message, nowMs);
-        return turn();
+    List<SentMessage> receive(int from, Message message) {
+        multiRaft.receive(GROUP, from, message, nowMs);
+        return runIteration();
     }
 
-    List<Sent> pass(long ms) {
+    List<SentMessage> advanceTime(long ms) {
         nowMs += ms;
-        return turn();
+        return runIteration();
     }
 
-    Answer propose(String command) {
-        Answer answer = new Answer();
-        turn.propose(GROUP, command.getBytes(UTF_8), answer);
-        turn();
-        return answer;
+    RecordingCallback propose(String command) {
+        RecordingCallback callback = new RecordingCallback();
+        multiRaft.propose(GROUP, command.getBytes(UTF_8), callback);
+        runIteration();
+        return callback;
     }
 
-    Answer read() {
-        Answer answer = new Answer();
-        turn.read(GROUP, answer);
-        turn();
-        return answer;
+    RecordingCallback read() {
+        RecordingCallback callback = new RecordingCallback();
+        multiRaft.read(GROUP, callback);
+        runIteration();
+        return callback;
     }
 
     /** Proposes a membership change, given as a function of the current configuration. */
-    Answer change(UnaryOperator<Members> change) {
-        Answer answer = new Answer();
-        turn.change(GROUP, change, answer, nowMs);
-        turn();
-        return answer;
+    RecordingCallback changeMembers(UnaryOperator<Members> change) {
+        RecordingCallback callback = new RecordingCallback();
+        multiRaft.changeMembers(GROUP, change, callback, nowMs);
+        runIteration();
+        return callback;
     }
 
     /** Returns the current membership configuration in its short form, such as {@code 1,2,3>1,2,4+5}. */
@@ -337,57 +337,58 @@ final class Bench implements Outbox, Store {
     }
 
     /** Proposes a command that the leader acknowledges without waiting for followers. */
-    Answer accept(String command) {
-        Answer answer = new Answer();
-        turn.accept(GROUP, command.getBytes(UTF_8), answer);
-        turn();
-        return answer;
+    RecordingCallback proposeWithLeaderAck(String command) {
+        RecordingCallback callback = new RecordingCallback();
+        multiRaft.proposeWithLeaderAck(GROUP, command.getBytes(UTF_8), callback);
+        runIteration();
+        return callback;
     }
 
-    ReadFreshness recency() {
-        return turn.recency(GROUP, nowMs);
+    ReadFreshness readFreshness() {
+        return multiRaft.readFreshness(GROUP, nowMs);
     }
 
     /** Requests a linearizable read on this replica, whether it is the leader or a follower. */
-    Answer readHere() {
-        Answer answer = new Answer();
-        turn.readHere(GROUP, answer);
-        turn();
-        return answer;
+    RecordingCallback readOnAnyReplica() {
+        RecordingCallback callback = new RecordingCallback();
+        multiRaft.readOnAnyReplica(GROUP, callback);
+        runIteration();
+        return callback;
     }
 
     /** Attempts a lease read, and returns true if it was served without sending any message. */
-    boolean readsUnderLease() {
-        Answer answer = new Answer();
+    boolean tryLeaseRead() {
+        RecordingCallback callback = new RecordingCallback();
         int before = sent.size();
-        boolean holds = turn.readUnderLease(GROUP, answer, nowMs);
-        turn.save();
-        turn.finish(nowMs);
-        Invariant.check(answer.isDone() == holds && sent.size() == before, "served at once, or nothing was done");
-        return holds;
+        boolean served = multiRaft.readUnderLease(GROUP, callback, nowMs);
+        multiRaft.save();
+        multiRaft.finish(nowMs);
+        Invariant.check(
+                callback.hasSucceeded() == served && sent.size() == before, "served at once, or nothing was done");
+        return served;
     }
 
     /**
      * Suspends event-loop iterations until {@link #endBatch}, so that the following inputs are processed as one batch.
      */
-    Bench hold() {
-        held = true;
+    RaftHarness startBatch() {
+        batching = true;
         return this;
     }
 
-    Bench go() {
-        held = false;
+    RaftHarness endBatch() {
+        batching = false;
         return this;
     }
 
-    List<Sent> turn() {
-        if (held) {
+    List<SentMessage> runIteration() {
+        if (batching) {
             return List.of();
         }
         int before = sent.size();
-        turn.prepare(nowMs);
-        turn.save();
-        turn.finish(nowMs);
+        multiRaft.prepare(nowMs);
+        multiRaft.save();
+        multiRaft.finish(nowMs);
         return List.copyOf(sent.subList(before, sent.size()));
     }
 
@@ -395,8 +396,8 @@ final class Bench implements Outbox, Store {
      * Makes the replica the leader of the next term, with the votes of the smallest possible majority (node 2, plus
      * node 3 in a group of five).
      */
-    Bench lead() {
-        pass(ELECTION_MAX_MS);
+    RaftHarness electAsLeader() {
+        advanceTime(ELECTION_MAX_MS);
         for (int voter = 2; voter <= voters / 2 + 1; voter++) {
             receive(voter, new PreVoteReply(status().currentTerm() + 1, true));
         }
@@ -409,11 +410,11 @@ final class Bench implements Outbox, Store {
     }
 
     /** Delivers a follower's acknowledgement of all entries up to {@code index}, for the latest heartbeat round. */
-    List<Sent> ack(int from, long index) {
+    List<SentMessage> ack(int from, long index) {
         return ack(from, index, lastRound());
     }
 
-    List<Sent> ack(int from, long index, long round) {
+    List<SentMessage> ack(int from, long index, long round) {
         return receive(from, new AppendEntriesReply(status().currentTerm(), true, index, 0, 0, round, true, 300));
     }
 
@@ -431,7 +432,7 @@ final class Bench implements Outbox, Store {
     }
 
     /** Creates an AppendEntries message with node 2 as the leader. */
-    static AppendEntries append(
+    static AppendEntries appendEntries(
             long term, long prevLogIndex, long prevLogTerm, List<Entry> entries, long leaderCommit) {
         long last = prevLogIndex + entries.size();
         return new AppendEntries(term, 2, prevLogIndex, prevLogTerm, entries, leaderCommit, last, 1);
@@ -440,7 +441,7 @@ final class Bench implements Outbox, Store {
     // --- outputs ---
 
     RaftStatus status() {
-        return turn.status(GROUP);
+        return multiRaft.status(GROUP);
     }
 
     /** Returns the term of each entry in the persisted log. */
@@ -448,7 +449,7 @@ final class Bench implements Outbox, Store {
         return log.stream().map(Entry::term).toList();
     }
 
-    LogStart savedStart() {
+    LogStart savedLogStart() {
         return logStart;
     }
 
@@ -457,16 +458,16 @@ final class Bench implements Outbox, Store {
     }
 
     /** Returns the messages of the given type in {@code sent}. */
-    static <M extends Message> List<M> only(Class<M> kind, List<Sent> sent) {
+    static <M extends Message> List<M> messagesOfType(Class<M> kind, List<SentMessage> sent) {
         return sent.stream()
-                .map(Sent::message)
+                .map(SentMessage::message)
                 .filter(kind::isInstance)
                 .map(kind::cast)
                 .toList();
     }
 
-    static <M extends Message> M one(Class<M> kind, List<Sent> sent) {
-        List<M> found = only(kind, sent);
+    static <M extends Message> M singleMessage(Class<M> kind, List<SentMessage> sent) {
+        List<M> found = messagesOfType(kind, sent);
         Invariant.check(found.size() == 1, "one " + kind.getSimpleName() + " in " + sent);
         return found.get(0);
     }
@@ -475,17 +476,17 @@ final class Bench implements Outbox, Store {
 
     @Override
     public void send(int groupId, int to, Message message) {
-        sent.add(new Sent(to, message));
-        order.add(message);
+        sent.add(new SentMessage(to, message));
+        events.add(message);
     }
 
     @Override
-    public Restored restore(int groupId) {
-        return new Restored(hardState, logStart, List.copyOf(log), forgetful, replica, committed);
+    public RestoredState restore(int groupId) {
+        return new RestoredState(hardState, logStart, List.copyOf(log), recovering, replicaId, commitIndex);
     }
 
     @Override
-    public void recovered(int groupId) {
+    public void markRecovered(int groupId) {
         recovered = true;
     }
 
@@ -495,16 +496,16 @@ final class Bench implements Outbox, Store {
             throw new IllegalStateException("disk failed");
         }
         for (Save save : saves) {
-            order.add(save);
+            events.add(save);
             if (save.hardState() != null) {
                 hardState = save.hardState();
             }
-            if (save.install() != null) {
-                save.install().install();
-                kept = inSnapshot;
+            if (save.snapshot() != null) {
+                save.snapshot().install();
+                storedMembers = snapshotMembers;
             }
             if (save.logStart() != null) {
-                startAt(save.logStart());
+                moveLogStart(save.logStart());
             }
             if (!save.entries().isEmpty()) {
                 long first = save.entries().get(0).index();
@@ -514,7 +515,7 @@ final class Bench implements Outbox, Store {
         }
     }
 
-    private void startAt(LogStart start) {
+    private void moveLogStart(LogStart start) {
         boolean known = start.index() == logStart.index()
                 || log.stream().anyMatch(entry -> entry.index() == start.index() && entry.term() == start.term());
         log.removeIf(entry -> !known || entry.index() <= start.index());
@@ -522,18 +523,18 @@ final class Bench implements Outbox, Store {
     }
 
     @Override
-    public void apply(Runnable effects) {
+    public void applyAtomically(Runnable effects) {
         effects.run();
     }
 
     @Override
-    public void members(int groupId, Members members) {
-        kept = members;
+    public void saveMembers(int groupId, Members members) {
+        storedMembers = members;
     }
 
     @Override
-    public Members members(int groupId) {
-        return kept;
+    public Members loadMembers(int groupId) {
+        return storedMembers;
     }
 
     @Override

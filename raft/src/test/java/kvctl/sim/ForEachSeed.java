@@ -19,13 +19,13 @@ import org.junit.jupiter.params.support.ParameterDeclarations;
 @Target(ElementType.METHOD)
 @Retention(RetentionPolicy.RUNTIME)
 @ParameterizedTest(name = "seed {0}")
-@ArgumentsSource(Seeds.Asked.class)
-@interface Seeds {
+@ArgumentsSource(ForEachSeed.SeedProvider.class)
+@interface ForEachSeed {
     /** Provides the seeds as test arguments. */
-    final class Asked implements ArgumentsProvider {
+    final class SeedProvider implements ArgumentsProvider {
         @Override
         public Stream<Arguments> provideArguments(ParameterDeclarations parameters, ExtensionContext test) {
-            return SeedRange.asked(System.getProperties(), 3).seeds().mapToObj(Arguments::of);
+            return SeedRange.fromProperties(System.getProperties(), 3).seeds().mapToObj(Arguments::of);
         }
     }
 }

@@ -1,0 +1,104 @@
+package kvctl.sim;
+
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.random.RandomGenerator;
+
+/** Adapts a {@link SimCluster} with a single Raft group so that {@link ChaosInjector} can inject faults into it. */
+final class GroupChaosTarget implements ChaosInjector.Target {
+    private final SimCluster cluster;
+    private final ChaosInjector injector;
+
+    GroupChaosTarget(SimCluster cluster, SwarmOptions swarm) {
+        this.cluster = cluster;
+        this.injector = new ChaosInjector(cluster.simulation(), this, swarm.links(), swarm.faults());
+    }
+
+    ChaosInjector injector() {
+        return injector;
+    }
+
+    @Override
+    public List<Integer> nodeIds() {
+        return cluster.nodeIds();
+    }
+
+    @Override
+    public SimProcess process(int nodeId) {
+        return cluster.node(nodeId);
+    }
+
+    @Override
+    public SimNetwork<?> network() {
+        return cluster.network();
+    }
+
+    @Override
+    public int findLeader(RandomGenerator rng) {
+        return cluster.leader();
+    }
+
+    @Override
+    public void crash(int nodeId) {
+        cluster.crash(nodeId);
+    }
+
+    @Override
+    public Fault createRollbackFault(int nodeId, RandomGenerator rng) {
+        String text = "S" + nodeId + " comes back with an older disk";
+        return new Fault(
+                Fault.Kind.ROLLBACK,
+                text,
+                List.of(ChaosInjector.downtimeStep(nodeId, on -> ((GroupChaosTarget) on).tryRollBack(nodeId))));
+    }
+
+    /**
+     * Crashes a node and rolls back its disk, unless that would leave no majority with intact disks. Committed data
+     * survives only while a majority still has it.
+     */
+    private boolean tryRollBack(int nodeId) {
+        if (!cluster.node(nodeId).isUp() || !cluster.canSurviveDataLossOn(nodeId)) {
+            return false;
+        }
+        cluster.crash(nodeId, SimDisk.CrashOutcome.ROLLED_BACK);
+        return true;
+    }
+
+    @Override
+    public Fault createDiskErrorFault(int nodeId, RandomGenerator rng) {
+        int n = 1 + rng.nextInt(20);
+        return Fault.withoutRepair(
+                Fault.Kind.DISK_ERROR, "disk of S" + nodeId + " fails at write " + n + " from now", on -> {
+                    ((GroupChaosTarget) on).cluster.node(nodeId).disk().failNthWrite(n);
+                    return Fault.NO_REPAIR;
+                });
+    }
+
+    @Override
+    public void onDiskFailure(Consumer<SimProcess> handler) {
+        cluster.onDiskFailure(handler);
+    }
+
+    @Override
+    public void setDiskLatency(int nodeId, long meanUs) {
+        SimDisk disk = cluster.node(nodeId).disk();
+        if (meanUs == 0) {
+            disk.setLatency(100, 300);
+        } else {
+            disk.setLatency(1_000, meanUs);
+        }
+    }
+
+    @Override
+    public Fault createLeaderTransfer(RandomGenerator rng) {
+        int leader = cluster.leader();
+        if (leader == 0) {
+            return null;
+        }
+        int to = 1 + rng.nextInt(cluster.nodeIds().size());
+        return Fault.withoutRepair(Fault.Kind.ASKED, "S" + leader + " is to hand over to S" + to, on -> {
+            ((GroupChaosTarget) on).cluster.transferLeadership(leader, to);
+            return Fault.NO_REPAIR;
+        });
+    }
+}

@@ -1,0 +1,97 @@
+package kvctl.sim;
+
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * The result of simulating one seed.
+ *
+ * @param seed the seed of the run
+ * @param options the options that were generated for the run
+ * @param violation the first property violation, or null if the run passed
+ * @param events the number of events processed
+ * @param simulatedMs the virtual time that elapsed
+ * @param traceHash a hash of the trace, which is the same for identical runs
+ * @param counters statistics of the run; every seed has the same counters in the same order
+ * @param rerunCommand the command that runs a seed again, to which the seed number must be appended
+ * @param trace the last rows of the trace, or an empty string if none was recorded
+ */
+public record SeedResult(
+        long seed,
+        Record options,
+        RuntimeException violation,
+        long events,
+        long simulatedMs,
+        long traceHash,
+        List<Counter> counters,
+        String rerunCommand,
+        String trace) {
+    /**
+     * A named count of how often something happened in a run.
+     *
+     * @param label what was counted, in the plural
+     */
+    public record Counter(String label, long value) {
+        @Override
+        public String toString() {
+            return "%,d %s".formatted(value, label);
+        }
+    }
+
+    /** Returns one line that says whether the seed passed and, if it failed, why. */
+    public String formatVerdict() {
+        return "seed " + seed + (violation == null ? " passed" : " FAILED: " + violation.getMessage());
+    }
+
+    /** Returns a report for investigating a failure, with the verdict, options, statistics, rerun command and trace. */
+    public String formatReport() {
+        return formatVerdict()
+                + "\n  options  " + options
+                + "\n  run      " + simulatedMs + " ms, " + events + " events, " + formatCounters(counters)
+                + "\n  again    " + rerunCommand + seed
+                + (trace.isEmpty() ? "" : "\n" + trace);
+    }
+
+    /**
+     * Returns the number of failed seeds followed by the report of the first one, or an empty string if all seeds
+     * passed.
+     */
+    public static String formatFailures(List<SeedResult> results) {
+        List<SeedResult> failed =
+                results.stream().filter(result -> result.violation != null).toList();
+        return failed.isEmpty()
+                ? ""
+                : failed.size() + " of " + results.size() + " seeds failed; the first:\n"
+                        + failed.get(0).formatReport();
+    }
+
+    /** Returns a one-line summary of all given runs. */
+    public static String formatSummary(List<SeedResult> results, double wallClockMs) {
+        long simulatedMs = results.stream().mapToLong(SeedResult::simulatedMs).sum();
+        List<Counter> first = results.get(0).counters;
+        List<Counter> sums = IntStream.range(0, first.size())
+                .mapToObj(i -> new Counter(
+                        first.get(i).label(),
+                        results.stream()
+                                .mapToLong(result -> result.counters.get(i).value())
+                                .sum()))
+                .toList();
+        return "seeds %d..%d, %d failed; %.1f h simulated in %.0f s = %.0f : 1; %,d events, %s"
+                .formatted(
+                        results.get(0).seed,
+                        results.get(results.size() - 1).seed,
+                        results.stream()
+                                .filter(result -> result.violation != null)
+                                .count(),
+                        simulatedMs / 3.6e6,
+                        wallClockMs / 1000,
+                        simulatedMs / wallClockMs,
+                        results.stream().mapToLong(SeedResult::events).sum(),
+                        formatCounters(sums));
+    }
+
+    private static String formatCounters(List<Counter> counters) {
+        return counters.stream().map(Counter::toString).collect(Collectors.joining(", "));
+    }
+}
