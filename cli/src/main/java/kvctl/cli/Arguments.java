@@ -40,7 +40,7 @@ final class Arguments {
         int start = 0;
         for (int i = 0; i < commandLine.length; i++) {
             if (commandLine[i] == 0) {
-                words.add(Bytes.text(java.util.Arrays.copyOfRange(commandLine, start, i)));
+                words.add(Bytes.toText(java.util.Arrays.copyOfRange(commandLine, start, i)));
                 start = i + 1;
             }
         }

@@ -248,7 +248,7 @@ final class UsageErrors implements CommandLine.IParameterExceptionHandler, Comma
     }
 
     private static String odd(String word) {
-        String odd = Confusables.firstIn(word);
+        String odd = Confusables.describeFirstNonAscii(word);
         return odd == null ? "" : " with " + odd;
     }
 

@@ -25,7 +25,7 @@ final class VersionCommand implements Callable<Integer> {
 
     static int print(Shell shell) {
         String java = System.getProperty("java.version");
-        String commit = Build.THIS.commit();
+        String commit = Build.CURRENT.commit();
         if (shell.settings().format().isJson()) {
             shell.console()
                     .line(new Json()
@@ -33,7 +33,7 @@ final class VersionCommand implements Callable<Integer> {
                             .name("schema")
                             .text("kvctl/version/1")
                             .name("version")
-                            .text(Build.THIS.number())
+                            .text(Build.CURRENT.version())
                             .name("java")
                             .text(java)
                             .name("commit")
@@ -42,7 +42,7 @@ final class VersionCommand implements Callable<Integer> {
                             .toString());
         } else {
             shell.console()
-                    .line("kvctl " + Build.THIS.number() + " (Java " + java + ")"
+                    .line("kvctl " + Build.CURRENT.version() + " (Java " + java + ")"
                             + (commit.isEmpty() ? "" : ", commit " + commit));
         }
         return 0;

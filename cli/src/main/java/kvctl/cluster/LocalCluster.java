@@ -235,7 +235,7 @@ public final class LocalCluster implements AutoCloseable {
     public String leaderOf(String key) {
         return await("a leader for '" + key + "'", view -> {
             ShardMap map = view.map();
-            int shard = Shards.of(key.getBytes(StandardCharsets.UTF_8), map.shardGroups().length);
+            int shard = Shards.forKey(key.getBytes(StandardCharsets.UTF_8), map.shardGroups().length);
             ClusterView.Node leader = view.leader(map.shardGroups()[shard]);
             return leader == null ? null : leader.place().name();
         });

@@ -155,7 +155,7 @@ public final class RunningFaults {
      *     the fault is then rolled back
      */
     public Set<String> tell(String id, FaultSpec fault, long forMs, long seed) {
-        String text = fault.text().substring(0, Math.min(fault.text().length(), Limits.FAULT_TEXT_MAX));
+        String text = fault.text().substring(0, Math.min(fault.text().length(), Limits.MAX_FAULT_DESCRIPTION_LENGTH));
         List<Question> questions = new ArrayList<>();
         for (ShardMap.Node node : map.nodes()) {
             List<Fault> own = fault.rules().stream()

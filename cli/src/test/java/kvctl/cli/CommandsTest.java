@@ -76,7 +76,7 @@ final class CommandsTest extends AtFakeNode {
         assertRun(
                 0,
                 "{\"schema\":\"kvctl/get/1\",\"key\":\"a\",\"value_base64\":\"gAE=\",\"version\":1,\"shard\":"
-                        + kvctl.protocol.Shards.of(Bytes.of("a"), FakeNode.SHARDS)
+                        + kvctl.protocol.Shards.forKey(Bytes.of("a"), FakeNode.SHARDS)
                         + ",\"group\":\"g1\",\"index\":1}\n",
                 "get",
                 "a",
@@ -168,9 +168,8 @@ final class CommandsTest extends AtFakeNode {
     @Test
     void noLeaderIsFiveAndNothingIsApplied() {
         node.mood(FakeNode.Mood.LEADERLESS);
-        Awaitility
-                .await() // Repeat until the exit code is 5. The client keeps retrying, and if an attempt is in flight
-                         // at the timeout, the outcome is unknown instead.
+        Awaitility.await() // Repeat until the exit code is 5. The client keeps retrying, and if an attempt is in flight
+                // at the timeout, the outcome is unknown instead.
                 .untilAsserted(() -> assertThat(kv.runConnected("put a 1 --timeout 1s -o json"))
                         .isEqualTo(5));
         assertThat(kv.err())
@@ -520,7 +519,7 @@ final class CommandsTest extends AtFakeNode {
     }
 
     private static int shard(String key) {
-        return kvctl.protocol.Shards.of(Bytes.of(key), FakeNode.SHARDS);
+        return kvctl.protocol.Shards.forKey(Bytes.of(key), FakeNode.SHARDS);
     }
 
     @Test

@@ -118,7 +118,7 @@ public final class FakeNode implements AutoCloseable {
     /** Advances the node's manual clock by {@code ms} milliseconds and expires the keys whose TTL has elapsed. */
     public synchronized void pass(long ms) {
         nowMs += ms;
-        machine.clocks().due().forEach(shard -> apply(machine.clocks().tick(shard, Limits.PAGE_ROWS_MAX)));
+        machine.clocks().due().forEach(shard -> apply(machine.clocks().tick(shard, Limits.MAX_PAGE_ROWS)));
     }
 
     public void mood(Mood newMood) {
@@ -166,7 +166,7 @@ public final class FakeNode implements AutoCloseable {
                 if (header.length < Frames.HEADER_BYTES) {
                     return;
                 }
-                int length = Frames.bodyLength(header, 0, Limits.FRAME_MAX_BYTES);
+                int length = Frames.readBodyLength(header, 0, Limits.MAX_FRAME_BYTES);
                 byte[] frame = Arrays.copyOf(header, Frames.HEADER_BYTES + length);
                 in.readFully(frame, Frames.HEADER_BYTES, length);
                 Frame asked = Frames.read(frame, Frames.HEADER_BYTES, length);
@@ -250,7 +250,7 @@ public final class FakeNode implements AutoCloseable {
         }
         if (request instanceof Request.Scan scan) {
             // Reject an oversized page, like an older release that cannot count keys on the server.
-            return scan.limit() > Limits.PAGE_ROWS_MAX
+            return scan.limit() > Limits.MAX_PAGE_ROWS
                     ? new Response.Refused(Response.Code.BAD_REQUEST, "A page has 1 to 1000 rows.", 0)
                     : machine.scan(scan);
         }
@@ -268,7 +268,7 @@ public final class FakeNode implements AutoCloseable {
     }
 
     private static int shardOf(Request request) {
-        return request instanceof Request.Scan scan ? scan.shardId() : Shards.of(request.key(), SHARDS);
+        return request instanceof Request.Scan scan ? scan.shardId() : Shards.forKey(request.key(), SHARDS);
     }
 
     private Response write(Request.Write write) {

@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  */
 @Timeout(600)
 class LargeValuesIT extends AtFakeNode {
-    private static final int MAX = Limits.VALUE_MAX_BYTES;
+    private static final int MAX = Limits.MAX_VALUE_BYTES;
 
     private record Outcome(int exitCode, long outputBytes, String errors) {}
 

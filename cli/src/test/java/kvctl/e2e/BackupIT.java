@@ -146,7 +146,7 @@ final class BackupIT {
         int groupId = Integer.parseInt(
                 kvctl.run("locate", key, "--no-header").succeeds().out().replaceFirst("(?s).*\\bg(\\d)\\b.*", "$1"));
         byte[] plain = key.getBytes(UTF_8);
-        int shard = Shards.of(plain, 16);
+        int shard = Shards.forKey(plain, 16);
         byte[] rowKey = ByteBuffer.allocate(2 + plain.length)
                 .putShort((short) shard)
                 .put(plain)

@@ -155,7 +155,7 @@ final class RunningItIT {
         assertThat(builds()).containsOnly(newBuild());
         assertThat(team().dataDir("n1").resolve("build")).hasContent(newBuild());
         underLoad("install kvctl.old");
-        assertThat(builds()).containsOnly(Build.named(newBuild()).number());
+        assertThat(builds()).containsOnly(Build.parse(newBuild()).version());
         blocks.addFirst(upgrade);
         underLoad("install kvctl.new");
     }
@@ -317,7 +317,7 @@ final class RunningItIT {
         for (String name : List.of("ca.pem", "client.pem", "client-key.pem")) {
             Files.copy(certs.resolve(name), copy.resolve(name));
         }
-        return new Credentials(Tokens.first(Files.readString(certs.resolve("data.token"))), copy);
+        return new Credentials(Tokens.parseFirst(Files.readString(certs.resolve("data.token"))), copy);
     }
 
     private KvClient client(Credentials credentials) {

@@ -269,7 +269,7 @@ final class ShardCluster {
     static String key(int shardId, int shards, String name) {
         for (int i = 0; ; i++) {
             String key = name + "-" + i;
-            if (Shards.of(key.getBytes(StandardCharsets.UTF_8), shards) == shardId) {
+            if (Shards.forKey(key.getBytes(StandardCharsets.UTF_8), shards) == shardId) {
                 return key;
             }
         }

@@ -56,7 +56,7 @@ public final class FrameTarget {
     private record Header(byte[] bytes, int at) {
         int bodyBytes() {
             try {
-                return Frames.bodyLength(bytes, at, Integer.MAX_VALUE);
+                return Frames.readBodyLength(bytes, at, Integer.MAX_VALUE);
             } catch (ProtocolException e) {
                 throw new AssertionError("a frame was read whose length is none", e);
             }
@@ -119,9 +119,9 @@ public final class FrameTarget {
 
     private static byte[] sealed(byte[] body) {
         BytesWriter out = new BytesWriter();
-        int start = Frames.begin(out, body[0]);
+        int start = Frames.startFrame(out, body[0]);
         out.raw(body, 1, body.length - 1);
-        Frames.end(out, start);
+        Frames.finishFrame(out, start);
         return out.toBytes();
     }
 }

@@ -41,7 +41,7 @@ final class LastBuild {
     }
 
     private boolean isOther() {
-        return !name.isEmpty() && !name.equals(Build.THIS.name());
+        return !name.isEmpty() && !name.equals(Build.CURRENT.name());
     }
 
     /**
@@ -49,7 +49,7 @@ final class LastBuild {
      * unchanged if the previous build is the same or unknown.
      */
     StorageException explain(StorageException failure) {
-        String builds = " (kvctl " + name + " opened the data last; this is " + Build.THIS.name() + ")";
+        String builds = " (kvctl " + name + " opened the data last; this is " + Build.CURRENT.name() + ")";
         return isOther() ? new StorageException(failure.getMessage() + builds, failure) : failure;
     }
 
@@ -58,17 +58,17 @@ final class LastBuild {
      * data.
      */
     String line() {
-        return "kvctl " + Build.THIS.name() + (isOther() ? "; the data was last opened by " + name : "");
+        return "kvctl " + Build.CURRENT.name() + (isOther() ? "; the data was last opened by " + name : "");
     }
 
     /** Writes the name of the current build to the {@code build} file. The storage must be open. */
     void record() {
         try {
-            if (!name.equals(Build.THIS.name())) {
-                AtomicFile.replace(file, Build.THIS.name() + "\n");
+            if (!name.equals(Build.CURRENT.name())) {
+                AtomicFile.replace(file, Build.CURRENT.name() + "\n");
             }
         } catch (IOException e) {
-            LOG.warn("can't write {}: {}", file, FileError.why(e));
+            LOG.warn("can't write {}: {}", file, FileError.reason(e));
         }
     }
 }

@@ -236,7 +236,7 @@ public final class Node {
         try {
             return VersionFloor.read(dataDirectory);
         } catch (IOException e) {
-            throw new NodeException(FileError.sentence(e));
+            throw new NodeException(FileError.describe(e));
         }
     }
 
@@ -298,7 +298,7 @@ public final class Node {
         } catch (StorageException e) {
             throw last.explain(e);
         } catch (IOException e) {
-            throw new NodeException("can't read or write next to " + dataDirectory + ": " + FileError.sentence(e));
+            throw new NodeException("can't read or write next to " + dataDirectory + ": " + FileError.describe(e));
         }
     }
 

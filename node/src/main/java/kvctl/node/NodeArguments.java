@@ -89,7 +89,7 @@ public record NodeArguments(
      */
     Node.Site site(Topology read) {
         Topology.Node self = read.node(node);
-        Access access = Tokens.all(secrets.admin()).isEmpty()
+        Access access = Tokens.parseAll(secrets.admin()).isEmpty()
                 ? Node.access(read, self)
                 : Access.of(secrets.admin(), secrets.data());
         return new Node.Site(read, self, listen == null ? self : at(self, listen), access);

@@ -21,7 +21,7 @@ final class ProcessMetrics {
     private static final long FRESH_MS = 1000;
     private static final String LOG_OF_STORAGE = ".xd";
     private static final Path PROC_STATUS = Path.of("/proc/self/status");
-    private static final String VERSION = Build.THIS.name();
+    private static final String VERSION = Build.CURRENT.name();
 
     private final Path dataDirectory;
     private final Executor helper;

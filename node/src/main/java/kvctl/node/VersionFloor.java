@@ -36,7 +36,7 @@ public final class VersionFloor {
      */
     public static long next(long knownVersion, long epochMs) {
         long clockFloor = (epochMs - EPOCH_MS) * 1000;
-        if (clockFloor > Limits.RESTORED_VERSION_MAX) {
+        if (clockFloor > Limits.MAX_RESTORED_VERSION) {
             throw new UserException(
                     ExitCode.CONFIG,
                     "This machine's clock shows " + Instant.ofEpochMilli(epochMs)
@@ -58,7 +58,7 @@ public final class VersionFloor {
             return 0;
         }
         String text = Files.readString(file, StandardCharsets.ISO_8859_1).strip();
-        if (!text.matches("\\d{1,16}") || Long.parseLong(text) > Limits.RESTORED_VERSION_MAX) {
+        if (!text.matches("\\d{1,16}") || Long.parseLong(text) > Limits.MAX_RESTORED_VERSION) {
             throw new IOException(file + " is corrupt; copy it from another node, or restore the checkpoint again");
         }
         return Long.parseLong(text);

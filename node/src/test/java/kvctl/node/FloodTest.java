@@ -53,7 +53,8 @@ class FloodTest {
     @BeforeAll
     static void start() throws IOException {
         certs = directory.resolve("certs");
-        new Certificates(certs, LocalDateTime.now().minusMinutes(5), 5).make(Map.of("n1", List.of("127.0.0.1")));
+        new Certificates(certs, LocalDateTime.now().minusMinutes(5), 5)
+                .createMissing(Map.of("n1", List.of("127.0.0.1")));
         cluster = new TestCluster(directory, 1, "{ g1: [n1] }", "{ heap: 128m }\ntls: " + certs)
                 .with(new Credentials("", certs))
                 .startAll();

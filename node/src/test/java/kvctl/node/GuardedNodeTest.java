@@ -66,9 +66,10 @@ class GuardedNodeTest {
     static void start() throws IOException {
         certs = directory.resolve("certs");
         LocalDateTime now = LocalDateTime.now().minusMinutes(5);
-        assertThat(new Certificates(certs, now, 5).make(Map.of("n1", HERE))).containsExactly("ca", "n1");
+        assertThat(new Certificates(certs, now, 5).createMissing(Map.of("n1", HERE)))
+                .containsExactly("ca", "n1");
         Map<String, List<String>> all = new TreeMap<>(Map.of("n1", HERE, "n2", HERE, "client", List.of()));
-        assertThat(new Certificates(certs, now, 5).make(all))
+        assertThat(new Certificates(certs, now, 5).createMissing(all))
                 .as("by the same authority")
                 .containsExactly("client", "n2");
         Files.writeString(certs.resolve(Access.ADMIN_FILE), "for administrators\n");
@@ -308,7 +309,7 @@ class GuardedNodeTest {
     @Test
     void aCertificateOfAnotherAuthorityIsRefusedByEitherSide() throws IOException {
         Path other = directory.resolve("other");
-        new Certificates(other, LocalDateTime.now().minusDays(1), 5).make(Map.of("client", List.of()));
+        new Certificates(other, LocalDateTime.now().minusDays(1), 5).createMissing(Map.of("client", List.of()));
         assertThat(refused(new Credentials("for data", other)))
                 .hasMessage(cluster.node(1).address() + " has a certificate from another authority than the one in "
                         + "ca.pem.");
@@ -322,7 +323,7 @@ class GuardedNodeTest {
         Files.createDirectories(old);
         Files.copy(certs.resolve("ca.pem"), old.resolve("ca.pem"));
         Files.copy(certs.resolve("ca-key.pem"), old.resolve("ca-key.pem"));
-        new Certificates(old, LocalDateTime.now().minusDays(9), 5).make(Map.of("n1", HERE));
+        new Certificates(old, LocalDateTime.now().minusDays(9), 5).createMissing(Map.of("n1", HERE));
         Files.copy(old.resolve("n1.pem"), old.resolve("client.pem"));
         Files.copy(old.resolve("n1-key.pem"), old.resolve("client-key.pem"));
         assertThat(refused(new Credentials("for data", mixed("late", certs, old))))

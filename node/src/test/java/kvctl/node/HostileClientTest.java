@@ -243,13 +243,13 @@ class HostileClientTest {
                     Code.BAD_REQUEST,
                     "Value is 9.2 MiB; limit is 4 MiB.");
             assertRefused(
-                    client.call(new Request.Put(tag(), bytes("k"), new byte[Limits.VALUE_MAX_BYTES + 1])),
+                    client.call(new Request.Put(tag(), bytes("k"), new byte[Limits.MAX_VALUE_BYTES + 1])),
                     Code.BAD_REQUEST,
                     "Value is 4.1 MiB; limit is 4 MiB");
-            assertThat(client.call(new Request.Put(tag(), bytes("k"), new byte[Limits.VALUE_MAX_BYTES])))
+            assertThat(client.call(new Request.Put(tag(), bytes("k"), new byte[Limits.MAX_VALUE_BYTES])))
                     .isInstanceOf(Response.Written.class);
             Response.Value back = (Response.Value) client.call(new Request.Get(bytes("k")));
-            assertThat(back.value()).hasSize(Limits.VALUE_MAX_BYTES);
+            assertThat(back.value()).hasSize(Limits.MAX_VALUE_BYTES);
         }
     }
 

@@ -64,7 +64,8 @@ final class HttpTest {
         ShardMap map = cluster.topology.shardMap();
         return IntStream.iterate(0, i -> i + 1)
                 .mapToObj(i -> "key" + i)
-                .filter(key -> map.shardGroups()[Shards.of(key.getBytes(UTF_8), map.shardGroups().length)] == groupId)
+                .filter(key ->
+                        map.shardGroups()[Shards.forKey(key.getBytes(UTF_8), map.shardGroups().length)] == groupId)
                 .findFirst()
                 .orElseThrow();
     }
@@ -366,7 +367,7 @@ final class HttpTest {
 
     @Test
     void A1_largestValueGoesThroughAndNothingLarger() throws Exception {
-        byte[] large = new byte[Limits.VALUE_MAX_BYTES];
+        byte[] large = new byte[Limits.MAX_VALUE_BYTES];
         new Random(1).nextBytes(large);
         assertThat(send(FOLLOWING, "PUT", uri(2, "/v1/kv/large"), large).statusCode())
                 .isEqualTo(200);

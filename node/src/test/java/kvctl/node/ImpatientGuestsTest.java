@@ -271,7 +271,7 @@ final class ImpatientGuestsTest {
         Credentials credentials = encrypted ? new Credentials("", certs) : Credentials.NONE;
         if (encrypted) {
             List<String> here = List.of("127.0.0.1", "localhost");
-            new Certificates(certs, LocalDateTime.now().minusMinutes(5), 5).make(Map.of("n1", here));
+            new Certificates(certs, LocalDateTime.now().minusMinutes(5), 5).createMissing(Map.of("n1", here));
             // Both nodes run on localhost, so they can share a certificate.
             Files.copy(certs.resolve("n1.pem"), certs.resolve("n2.pem"));
             Files.copy(certs.resolve("n1-key.pem"), certs.resolve("n2-key.pem"));

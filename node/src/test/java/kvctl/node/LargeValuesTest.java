@@ -109,7 +109,7 @@ class LargeValuesTest {
 
     @Test
     void errorDoesNotEchoALargeRequest() throws IOException {
-        String form = "\0".repeat(Limits.VALUE_MAX_BYTES) + "=1";
+        String form = "\0".repeat(Limits.MAX_VALUE_BYTES) + "=1";
         InputStream in = send("POST /set HTTP/1.0\r\nContent-Type: application/x-www-form-urlencoded\r\n" + ACCEPT_JSON
                 + "Content-Length: " + form.length() + "\r\n\r\n" + form);
         String response = new String(in.readAllBytes(), ISO_8859_1);
@@ -208,7 +208,7 @@ class LargeValuesTest {
         BufferedReader busy = lines(watch("%7Bw%7Dbusy"));
         for (int i = 0; i < 8; i++) {
             put("{w}busy", largest('a'));
-            assertThat(nextValue(busy).length).isEqualTo(Limits.VALUE_MAX_BYTES);
+            assertThat(nextValue(busy).length).isEqualTo(Limits.MAX_VALUE_BYTES);
         }
         put("{w}idle", bytes("first"));
         assertThat(nextValue(idle)).isEqualTo(bytes("first"));
@@ -234,7 +234,7 @@ class LargeValuesTest {
         Set<Integer> usedShards = new HashSet<>();
         List<String> keys = new ArrayList<>();
         for (int i = 100; usedShards.size() < 7; i++) {
-            if (usedShards.add(Shards.of(bytes("scan:big" + i), shards))) {
+            if (usedShards.add(Shards.forKey(bytes("scan:big" + i), shards))) {
                 put("scan:big" + i, largest(0));
                 keys.add("scan:big" + i);
             }
@@ -261,7 +261,7 @@ class LargeValuesTest {
     }
 
     private static byte[] largest(int fill) {
-        byte[] value = new byte[Limits.VALUE_MAX_BYTES];
+        byte[] value = new byte[Limits.MAX_VALUE_BYTES];
         Arrays.fill(value, (byte) fill);
         return value;
     }

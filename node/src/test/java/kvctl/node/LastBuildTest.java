@@ -23,9 +23,9 @@ final class LastBuildTest {
         assertThat(new LastBuild(data).explain(failure))
                 .hasMessage(
                         "use the newer release (kvctl 9.0.0+28bc628d opened the data last; this is %s)",
-                        Build.THIS.name());
+                        Build.CURRENT.name());
         new LastBuild(data).record();
-        assertThat(data.resolve("build")).hasContent(Build.THIS.name());
+        assertThat(data.resolve("build")).hasContent(Build.CURRENT.name());
         assertThat(new LastBuild(data).explain(failure)).isSameAs(failure);
     }
 

@@ -131,7 +131,7 @@ class NodeFaultsTest {
                 inject("f1", List.of(new Fault.Cut(other, third))), Code.BAD_REQUEST, "does not concern n" + leader);
         assertRefused(inject("f1", List.of(new Fault.Cut(leader, 4))), Code.BAD_REQUEST, "does not concern");
         assertRefused(inject("f1", List.of(new Fault.FullDisk(other))), Code.BAD_REQUEST, "does not concern");
-        String longText = "x".repeat(Limits.FAULT_TEXT_MAX + 1);
+        String longText = "x".repeat(Limits.MAX_FAULT_DESCRIPTION_LENGTH + 1);
         assertRefused(new Request.InjectFault("f1", longText, good, 0, 1), Code.BAD_REQUEST, "at most 256");
         assertRefused(
                 new Request.InjectFault("f1", "", good, 1L << 40, 1),
@@ -144,14 +144,14 @@ class NodeFaultsTest {
     @Test
     void A1_aNodeHasRoomForSoManyFaultsAndRules() throws Exception {
         List<Fault> mild = List.of(new Fault.Duplicate(leader, other, 1));
-        for (int i = 1; i <= Limits.FAULTS_MAX; i++) {
+        for (int i = 1; i <= Limits.MAX_ACTIVE_FAULTS; i++) {
             assertThat(breaker.ask(leader, inject("f" + i, mild))).isInstanceOf(Response.FaultsReply.class);
         }
         assertThat(breaker.ask(leader, inject("more", mild))).isInstanceOf(Response.Refused.class);
         assertThat(breaker.ask(leader, inject("f7", mild))).as("replaced").isInstanceOf(Response.FaultsReply.class);
-        assertThat(breaker.list(leader)).hasSize(Limits.FAULTS_MAX);
+        assertThat(breaker.list(leader)).hasSize(Limits.MAX_ACTIVE_FAULTS);
         breaker.heal("");
-        List<Fault> half = Collections.nCopies(Limits.FAULT_RULES_MAX / 2 + 1, new Fault.Clog(leader, other));
+        List<Fault> half = Collections.nCopies(Limits.MAX_FAULT_RULES / 2 + 1, new Fault.Clog(leader, other));
         assertThat(breaker.ask(leader, inject("f1", half))).isInstanceOf(Response.FaultsReply.class);
         assertThat(breaker.ask(leader, inject("f2", half))).isInstanceOf(Response.Refused.class);
         assertThat(breaker.ask(leader, inject("f1", half))).isInstanceOf(Response.FaultsReply.class);

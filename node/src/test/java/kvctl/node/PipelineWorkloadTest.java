@@ -149,7 +149,7 @@ final class PipelineWorkloadTest {
     /** Moves the shard to the other group and back, so that later phases still use both groups. */
     private void moveShard(String tag) {
         ShardMap map = admin.await(admin.mapAsync());
-        int shardId = Shards.of(TestCluster.bytes(tag), map.shardGroups().length);
+        int shardId = Shards.forKey(TestCluster.bytes(tag), map.shardGroups().length);
         int owner = map.shardGroups()[shardId];
         for (int groupId : List.of(3 - owner, owner)) {
             retryUntil(() -> {

@@ -113,7 +113,7 @@ final class RawClient implements AutoCloseable {
     Frame receive() throws IOException, ProtocolException {
         byte[] header = new byte[Frames.HEADER_BYTES];
         in.readFully(header);
-        int length = Frames.bodyLength(header, 0, Limits.FRAME_MAX_BYTES);
+        int length = Frames.readBodyLength(header, 0, Limits.MAX_FRAME_BYTES);
         byte[] whole = new byte[Frames.HEADER_BYTES + length];
         System.arraycopy(header, 0, whole, 0, header.length);
         in.readFully(whole, header.length, length);

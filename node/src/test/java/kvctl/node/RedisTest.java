@@ -134,9 +134,9 @@ final class RedisTest {
             jedis.set("agent", "007");
             assertThatThrownBy(() -> jedis.incr("agent")).hasMessage("ERR value is not an integer or out of range");
             assertThatThrownBy(() -> jedis.incrByFloat("text", 1)).hasMessage("ERR value is not a valid float");
-            assertThatThrownBy(() -> jedis.setrange("text", Limits.VALUE_MAX_BYTES, "x"))
+            assertThatThrownBy(() -> jedis.setrange("text", Limits.MAX_VALUE_BYTES, "x"))
                     .hasMessageStartingWith("ERR string exceeds maximum allowed size");
-            assertThatThrownBy(() -> jedis.setbit("text", 8L * Limits.VALUE_MAX_BYTES, true))
+            assertThatThrownBy(() -> jedis.setbit("text", 8L * Limits.MAX_VALUE_BYTES, true))
                     .hasMessageStartingWith("ERR string exceeds maximum allowed size");
             assertThatThrownBy(() -> jedis.setbit("text", 1L << 32, true))
                     .hasMessage("ERR bit offset is not an integer or out of range");
@@ -148,7 +148,7 @@ final class RedisTest {
             assertThatThrownBy(() -> jedis.select(1)).hasMessageStartingWith("NODB DB index is out of range");
             assertThatThrownBy(() -> jedis.set("a", "1")).hasMessageEndingWith("until SELECT 0");
             jedis.select(0);
-            assertThatThrownBy(() -> jedis.set(new byte[] {1}, new byte[Limits.VALUE_MAX_BYTES + 1]))
+            assertThatThrownBy(() -> jedis.set(new byte[] {1}, new byte[Limits.MAX_VALUE_BYTES + 1]))
                     .hasMessageContaining("a value can have at most 4 MiB");
             String name = "n".repeat(200);
             assertThatThrownBy(() -> jedis.clientSetname(name)).hasMessageContaining("at most 128 bytes");
@@ -418,7 +418,7 @@ final class RedisTest {
     void A1_answersOfOtherNodesCountAsOwnOnes() throws Exception {
         List<RawClient> greedy = new ArrayList<>();
         try (Jedis jedis = jedis(RedisProtocol.RESP2)) {
-            String key = new String(far(jedis, Limits.VALUE_MAX_BYTES), UTF_8);
+            String key = new String(far(jedis, Limits.MAX_VALUE_BYTES), UTF_8);
             for (int i = 0; i < 30; i++) {
                 greedy.add(new RawClient(cluster.node(1)));
                 greedy.get(i).sendBytes(("get " + key + "\r\n").repeat(3).getBytes(UTF_8));
@@ -428,7 +428,7 @@ final class RedisTest {
                     .until(() -> cluster.queuedAnswerBytes(1) > Server.ALL_ANSWER_BYTES / 2);
             await().during(Duration.ofSeconds(1))
                     .pollInterval(Duration.ofMillis(5))
-                    .until(() -> cluster.queuedAnswerBytes(1) < Server.ALL_ANSWER_BYTES + 2 * Limits.VALUE_MAX_BYTES);
+                    .until(() -> cluster.queuedAnswerBytes(1) < Server.ALL_ANSWER_BYTES + 2 * Limits.MAX_VALUE_BYTES);
         } finally {
             for (RawClient each : greedy) {
                 each.close();
@@ -441,7 +441,7 @@ final class RedisTest {
         try (Jedis jedis = jedis(RedisProtocol.RESP2);
                 Jedis beside = jedis(RedisProtocol.RESP2)) {
             byte[][] large =
-                    Collections.nCopies(3, far(jedis, Limits.VALUE_MAX_BYTES)).toArray(byte[][]::new);
+                    Collections.nCopies(3, far(jedis, Limits.MAX_VALUE_BYTES)).toArray(byte[][]::new);
             assertThatThrownBy(() -> jedis.mget(large)).hasMessageContaining("ask for fewer keys at a time");
             String[] many = IntStream.range(0, 66_000).mapToObj(i -> "{3}" + i).toArray(String[]::new);
             CompletableFuture<Long> counted = CompletableFuture.supplyAsync(() -> jedis.exists(many));
@@ -458,7 +458,7 @@ final class RedisTest {
     @Test
     void A1_largeValuesOfAPipelineAllArrive() throws IOException {
         try (Jedis jedis = jedis(RedisProtocol.RESP2)) {
-            jedis.set("large".getBytes(UTF_8), new byte[Limits.VALUE_MAX_BYTES]);
+            jedis.set("large".getBytes(UTF_8), new byte[Limits.MAX_VALUE_BYTES]);
             Pipeline pipeline = jedis.pipelined();
             for (int i = 0; i < 20; i++) {
                 pipeline.set(("large" + i).getBytes(UTF_8), new byte[1 << 20]);
@@ -473,7 +473,7 @@ final class RedisTest {
                 values.add(pipeline.get("large".getBytes(UTF_8)));
             }
             pipeline.sync();
-            assertThat(values).allSatisfy(value -> assertThat(value.get()).hasSize(Limits.VALUE_MAX_BYTES));
+            assertThat(values).allSatisfy(value -> assertThat(value.get()).hasSize(Limits.MAX_VALUE_BYTES));
         }
     }
 }

@@ -203,7 +203,7 @@ final class RedisTransactionsTest {
 
     @Test
     void A1_aTransactionIsBoundedAndGivesItsRoomBack() throws IOException {
-        String large = "x".repeat(Limits.VALUE_MAX_BYTES);
+        String large = "x".repeat(Limits.MAX_VALUE_BYTES);
         for (int i = 0; i < 5; i++) {
             // Together, these transactions exceed the node's memory budget unless each one releases its memory.
             try (Jedis jedis = jedis(1)) {
@@ -218,7 +218,7 @@ final class RedisTransactionsTest {
         assertThat(ask("multi, " + "ping, ".repeat(10_001) + "exec")).endsWith("10000 commands at most");
         try (Jedis jedis = jedis(1)) {
             Transaction wide = jedis.multi();
-            IntStream.rangeClosed(0, Limits.TXN_STEPS_MAX).forEach(i -> wide.set("{big}" + i, "v"));
+            IntStream.rangeClosed(0, Limits.MAX_TXN_STEPS).forEach(i -> wide.set("{big}" + i, "v"));
             assertThatThrownBy(wide::exec).hasMessageContaining("1024 keys at most");
             assertThat(jedis.exists("{big}a", "{big}0")).isZero();
         }

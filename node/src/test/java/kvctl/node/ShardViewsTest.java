@@ -57,7 +57,7 @@ class ShardViewsTest {
 
     private static String tagOfShard() {
         int tag = 0;
-        while (kvctl.protocol.Shards.of(bytes("" + tag), 8) != SHARD) {
+        while (kvctl.protocol.Shards.forKey(bytes("" + tag), 8) != SHARD) {
             tag++;
         }
         return "" + tag;

@@ -18,11 +18,11 @@ public record Budget(long stepsMax, long bytesMax, BooleanSupplier expired) {
      */
     public static final Budget USUAL = steps(5_000_000);
 
-    private static final long USUAL_BYTES = 256L << 20;
+    private static final long DEFAULT_MAX_BYTES = 256L << 20;
 
     /** Returns a budget with the given step limit, a memory limit of 256 MiB and no time limit. */
     public static Budget steps(long stepsMax) {
-        return new Budget(stepsMax, USUAL_BYTES, () -> false);
+        return new Budget(stepsMax, DEFAULT_MAX_BYTES, () -> false);
     }
 
     /**

@@ -14,7 +14,7 @@ import java.util.Map;
  * @param source the index of the file that contains the event
  */
 record Event(List<String> names, List<Object> values, int line, int column, int source) {
-    private static final int SHOWN_MAX = 60;
+    private static final int MAX_DISPLAY_CHARS = 60;
 
     static Event of(Map<String, Object> fields, int line, int column, int source) {
         return new Event(List.copyOf(fields.keySet()), new ArrayList<>(fields.values()), line, column, source);
@@ -24,18 +24,18 @@ record Event(List<String> names, List<Object> values, int line, int column, int 
      * Returns a copy of this event whose process name includes the file number, so that it differs from the processes
      * of all other files.
      */
-    Event ofItsFile() {
-        List<Object> own = new ArrayList<>(values);
-        own.set(names.indexOf("process"), get("process") + " of file " + (source + 1));
-        return new Event(names, own, line, column, source);
+    Event withProcessScopedToFile() {
+        List<Object> newValues = new ArrayList<>(values);
+        newValues.set(names.indexOf("process"), get("process") + " of file " + (source + 1));
+        return new Event(names, newValues, line, column, source);
     }
 
     /**
      * Normalizes a field name: strips the leading colon, converts well-known names to lower case, and maps the aliases
      * {@code op} and {@code operation} to {@code f}.
      */
-    static String name(String written) {
-        String name = written.startsWith(":") ? written.substring(1) : written;
+    static String normalizeFieldName(String rawName) {
+        String name = rawName.startsWith(":") ? rawName.substring(1) : rawName;
         return switch (name.toLowerCase(Locale.ROOT)) {
             case "op", "operation" -> "f";
             case "process", "type", "f", "key", "value", "time" -> name.toLowerCase(Locale.ROOT);
@@ -54,17 +54,18 @@ record Event(List<String> names, List<Object> values, int line, int column, int 
     }
 
     /** Returns the value of a keyword field, in lower case and without its leading colon. */
-    String word(String name) throws HistoryFormatException {
+    String requireKeyword(String name) throws HistoryFormatException {
         Object field = get(name);
-        String word = field instanceof String || field instanceof Edn.Word ? plain(field.toString()) : "";
-        if (word.isEmpty()) {
+        String keyword =
+                field instanceof String || field instanceof EdnParser.Symbol ? normalizeKeyword(field.toString()) : "";
+        if (keyword.isEmpty()) {
             throw error(":" + name + " is missing or not a keyword");
         }
-        return word;
+        return keyword;
     }
 
-    static String plain(String word) {
-        return (word.startsWith(":") ? word.substring(1) : word).toLowerCase(Locale.ROOT);
+    static String normalizeKeyword(String keyword) {
+        return (keyword.startsWith(":") ? keyword.substring(1) : keyword).toLowerCase(Locale.ROOT);
     }
 
     /** Returns the version in the named field, or {@link Operation#NOT_TOLD} if the field is absent or nil. */
@@ -83,17 +84,17 @@ record Event(List<String> names, List<Object> values, int line, int column, int 
      *
      * @throws HistoryFormatException if the value is a list or map, which a register cannot hold
      */
-    String scalar(Object form) throws HistoryFormatException {
+    String toScalarString(Object form) throws HistoryFormatException {
         if (form instanceof List<?> || form instanceof Map<?, ?>) {
-            String shown = form.toString().replace(", ", " ");
-            shown = shown.length() <= SHOWN_MAX ? shown : shown.substring(0, SHOWN_MAX) + "...";
-            throw error(":f :" + word("f") + " with " + shown
+            String excerpt = form.toString().replace(", ", " ");
+            excerpt = excerpt.length() <= MAX_DISPLAY_CHARS ? excerpt : excerpt.substring(0, MAX_DISPLAY_CHARS) + "...";
+            throw error(":f :" + requireKeyword("f") + " with " + excerpt
                     + " is not supported: a history can have only registers that hold a number, a word or a string");
         }
         return form == null ? null : form.toString();
     }
 
     HistoryFormatException error(String message) {
-        return new HistoryFormatException(line, column, message).in(source);
+        return new HistoryFormatException(line, column, message).inFile(source);
     }
 }

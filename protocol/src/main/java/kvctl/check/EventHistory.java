@@ -19,28 +19,28 @@ import java.util.Set;
  * nothing.
  */
 final class EventHistory {
-    static final String ONE_REGISTER = "register";
-    static final Set<String> TYPES = Set.of("invoke", "ok", "fail", "info");
+    static final String DEFAULT_KEY = "register";
+    static final Set<String> EVENT_TYPES = Set.of("invoke", "ok", "fail", "info");
 
     /**
      * The operations of the key-value service used in many university courses, where a missing key reads as an empty
      * string.
      */
-    private static final Set<String> STRING_STORE = Set.of("get", "put", "append");
+    private static final Set<String> STRING_STORE_OPERATIONS = Set.of("get", "put", "append");
 
-    private record Begun(Event event, Call call) {}
+    private record PendingInvocation(Event event, Call call) {}
 
     private List<Event> events;
-    private final Map<Object, Integer> processes = new HashMap<>();
-    private final Map<Integer, Begun> underWay = new LinkedHashMap<>();
+    private final Map<Object, Integer> processIds = new HashMap<>();
+    private final Map<Integer, PendingInvocation> pending = new LinkedHashMap<>();
     private final List<Operation> operations = new ArrayList<>();
-    private ValueLayout shape;
+    private ValueLayout layout;
 
     /**
      * Whether the versions embedded in values can be used to order the writes. False if the history contains a delete,
      * which may reset the version, as in etcd.
      */
-    private boolean counts;
+    private boolean useEmbeddedVersions;
 
     private EventHistory() {}
 
@@ -48,24 +48,24 @@ final class EventHistory {
         EventHistory history = new EventHistory();
         EventOrder order = EventOrder.of(withoutNemesis(all));
         history.events = order.events();
-        history.numberProcesses();
-        history.shape = ValueLayout.of(history.events);
-        history.counts = history.shape.versioned();
-        for (int i = 0; history.counts && i < history.events.size(); i++) {
-            history.counts = kind(history.events.get(i)) != Operation.Kind.DELETE;
+        history.assignProcessIds();
+        history.layout = ValueLayout.detect(history.events);
+        history.useEmbeddedVersions = history.layout.versioned();
+        for (int i = 0; history.useEmbeddedVersions && i < history.events.size(); i++) {
+            history.useEmbeddedVersions = parseKind(history.events.get(i)) != Operation.Kind.DELETE;
         }
         for (int i = 0; i < history.events.size(); i++) {
-            history.take(history.events.get(i), order.timesNs() == null ? i : order.timesNs()[i]);
+            history.addEvent(history.events.get(i), order.timesNs() == null ? i : order.timesNs()[i]);
         }
-        history.underWay
+        history.pending
                 .values()
-                .forEach(begun -> history.operations.add(begun.call().unknown()));
-        String first = history.isStringStore() ? "" : null;
-        return new HistoryFormat.Reading(new History(List.copyOf(history.operations), first), order.remark());
+                .forEach(invocation -> history.operations.add(invocation.call().unknown()));
+        String initialValue = history.readsMissingKeysAsEmpty() ? "" : null;
+        return new HistoryFormat.Reading(new History(List.copyOf(history.operations), initialValue), order.warning());
     }
 
     private static List<Event> withoutNemesis(List<Event> all) throws HistoryFormatException {
-        List<Event> clients = new ArrayList<>(all.size());
+        List<Event> clientEvents = new ArrayList<>(all.size());
         for (Event event : all) {
             Object process = event.get("process");
             if (process instanceof Long number && (number < 0 || number > Integer.MAX_VALUE)) {
@@ -74,102 +74,108 @@ final class EventHistory {
                 throw event.error(":process is missing");
             }
             if (process instanceof Long || !process.toString().replace(":", "").startsWith("nemesis")) {
-                clients.add(event);
+                clientEvents.add(event);
             }
         }
-        return clients;
+        return clientEvents;
     }
 
     /**
      * Assigns an integer id to each process. Numbered processes keep their numbers, and named processes get the ids
      * after them.
      */
-    private void numberProcesses() {
+    private void assignProcessIds() {
         int next = -1;
         for (Event event : events) {
             if (event.get("process") instanceof Long number) {
-                processes.put(number, number.intValue());
+                processIds.put(number, number.intValue());
                 next = Math.max(next, number.intValue());
             }
         }
         for (Event event : events) {
-            if (!processes.containsKey(event.get("process"))) {
-                processes.put(event.get("process"), ++next);
+            if (!processIds.containsKey(event.get("process"))) {
+                processIds.put(event.get("process"), ++next);
             }
         }
     }
 
-    private void take(Event event, long nowNs) throws HistoryFormatException {
-        Integer process = processes.get(event.get("process"));
-        String type = event.word("type");
-        if (!TYPES.contains(type)) {
+    private void addEvent(Event event, long nowNs) throws HistoryFormatException {
+        Integer process = processIds.get(event.get("process"));
+        String type = event.requireKeyword("type");
+        if (!EVENT_TYPES.contains(type)) {
             throw event.error(":type :" + type + " is not one of :invoke, :ok, :fail, :info");
         }
         if (type.equals("invoke")) {
-            Begun before = underWay.put(process, new Begun(event, call(event, process, nowNs)));
-            if (before != null) {
+            PendingInvocation previous =
+                    pending.put(process, new PendingInvocation(event, parseInvocation(event, process, nowNs)));
+            if (previous != null) {
                 throw event.error("process " + event.get("process") + " starts a new call before its call in line "
-                        + before.event().line() + " is answered");
+                        + previous.event().line() + " is answered");
             }
             return;
         }
-        Begun begun = underWay.remove(process);
-        if (begun == null) {
+        PendingInvocation invocation = pending.remove(process);
+        if (invocation == null) {
             throw event.error("process " + event.get("process") + " has an answer, but made no call");
         }
         operations.add(
                 switch (type) {
-                    case "ok" -> ok(begun.call(), event, nowNs);
+                    case "ok" -> parseOkCompletion(invocation.call(), event, nowNs);
                     case "fail" ->
                         event.has("version")
-                                ? begun.call().unchanged(nowNs, event.version("version"))
-                                : begun.call().failed(nowNs);
-                    default -> begun.call().unknown();
+                                ? invocation.call().unchanged(nowNs, event.version("version"))
+                                : invocation.call().failed(nowNs);
+                    default -> invocation.call().unknown();
                 });
     }
 
-    private Operation ok(Call call, Event event, long nowNs) throws HistoryFormatException {
-        ValueLayout.Parts parts = shape.parts(event, call.kind());
+    private Operation parseOkCompletion(Call call, Event event, long nowNs) throws HistoryFormatException {
+        ValueLayout.Parts parts = layout.splitValue(event, call.kind());
         long version = event.version("version");
-        if (counts && parts.version() instanceof Long told) {
-            version = told;
+        if (useEmbeddedVersions && parts.version() instanceof Long reportedVersion) {
+            version = reportedVersion;
         }
         if (call.kind() != Operation.Kind.GET) {
             return call.written(nowNs, version);
         }
-        String value = event.scalar(parts.value());
-        return call.read(nowNs, value, value == null && counts ? 0 : version);
+        String value = event.toScalarString(parts.value());
+        return call.read(nowNs, value, value == null && useEmbeddedVersions ? 0 : version);
     }
 
-    private Call call(Event event, int process, long nowNs) throws HistoryFormatException {
-        Operation.Kind kind = kind(event);
-        ValueLayout.Parts parts = shape.parts(event, kind);
-        if (shape.keyed() && parts.key() == null) {
+    private Call parseInvocation(Event event, int process, long nowNs) throws HistoryFormatException {
+        Operation.Kind kind = parseKind(event);
+        ValueLayout.Parts parts = layout.splitValue(event, kind);
+        if (layout.keyed() && parts.key() == null) {
             throw event.error("its :value has no key, unlike those of other events: [key value]");
         }
-        String key = parts.key() == null ? ONE_REGISTER : event.scalar(parts.key());
-        String given = null;
+        String key = parts.key() == null ? DEFAULT_KEY : event.toScalarString(parts.key());
+        String argument = null;
         if (kind == Operation.Kind.CAS) {
             if (event.has("expected-version")) {
-                return Call.cas(process, key, event.version("expected-version"), written(event, parts.value()), nowNs);
+                return Call.cas(
+                        process,
+                        key,
+                        event.version("expected-version"),
+                        parseWrittenValue(event, parts.value()),
+                        nowNs);
             }
             if (!(parts.value() instanceof List<?> pair) || pair.size() != 2) {
                 throw event.error("the :value of a :cas must be [old new]");
             }
-            given = written(event, pair.get(1));
+            argument = parseWrittenValue(event, pair.get(1));
             return pair.get(0) == null
-                    ? Call.cas(process, key, 0, given, nowNs)
-                    : Call.casValue(process, key, event.scalar(pair.get(0)), given, nowNs);
+                    ? Call.cas(process, key, 0, argument, nowNs)
+                    : Call.casValue(process, key, event.toScalarString(pair.get(0)), argument, nowNs);
         }
         if (kind == Operation.Kind.PUT || kind == Operation.Kind.APPEND) {
-            given = written(event, parts.value());
+            argument = parseWrittenValue(event, parts.value());
         }
-        return new Call(process, kind, key, given, Operation.NOT_TOLD, null, nowNs);
+        return new Call(process, kind, key, argument, Operation.NOT_TOLD, null, nowNs);
     }
 
-    static Operation.Kind kind(Event event) throws HistoryFormatException {
-        String f = event.word("f");
-        Operation.Kind kind = kind(f);
+    static Operation.Kind parseKind(Event event) throws HistoryFormatException {
+        String f = event.requireKeyword("f");
+        Operation.Kind kind = parseKind(f);
         if (kind == null) {
             throw event.error(":f :" + f + " is not one of :read, :write, :cas, :append, :delete");
         }
@@ -177,7 +183,7 @@ final class EventHistory {
     }
 
     /** Returns the operation kind for a Jepsen {@code :f} name, or null if the name is not a register operation. */
-    static Operation.Kind kind(String f) {
+    static Operation.Kind parseKind(String f) {
         return switch (f) {
             case "read", "r", "get" -> Operation.Kind.GET;
             case "write", "w", "put" -> Operation.Kind.PUT;
@@ -188,27 +194,27 @@ final class EventHistory {
         };
     }
 
-    private static String written(Event event, Object argument) throws HistoryFormatException {
+    private static String parseWrittenValue(Event event, Object argument) throws HistoryFormatException {
         if (argument == null) {
             throw event.error("nil can't be written, because it means that the key does not exist: use :delete");
         }
-        return event.scalar(argument);
+        return event.toScalarString(argument);
     }
 
     /**
      * Returns whether missing keys read as empty strings in this history: it has only gets, puts and appends, some get
      * returned an empty string, and no get reported a missing key.
      */
-    private boolean isStringStore() throws HistoryFormatException {
+    private boolean readsMissingKeysAsEmpty() throws HistoryFormatException {
         boolean readsEmpty = false;
         for (Operation op : operations) {
             readsEmpty |= "".equals(op.value());
-            if (op.kind() == Operation.Kind.GET && op.done() && op.value() == null) {
+            if (op.kind() == Operation.Kind.GET && op.isDone() && op.value() == null) {
                 return false;
             }
         }
         for (int i = 0; readsEmpty && i < events.size(); i++) {
-            readsEmpty = STRING_STORE.contains(events.get(i).word("f"));
+            readsEmpty = STRING_STORE_OPERATIONS.contains(events.get(i).requireKeyword("f"));
         }
         return readsEmpty;
     }

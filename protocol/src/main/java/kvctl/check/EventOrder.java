@@ -16,29 +16,29 @@ import java.util.Set;
  * @param warning a sentence that tells the user which order was chosen when lines and timestamps disagree; null if they
  *     agree
  */
-record EventOrder(List<Event> events, long[] timesNs, String remark) {
+record EventOrder(List<Event> events, long[] timesNs, String warning) {
     /**
      * The threshold for recognizing nanosecond timestamps: a nanosecond clock has a finer resolution than this, and the
      * average gap between events is at least this long.
      */
-    private static final long FINE_NS = 1_000;
+    private static final long COARSE_CLOCK_TICK_NS = 1_000;
 
     /**
      * The longest plausible delay between an event and the writing of its line. If a line is later than this, line
      * order says nothing about event order.
      */
-    private static final long LATE_NS = 10_000_000;
+    private static final long MAX_LOGGING_DELAY_NS = 10_000_000;
 
     static EventOrder of(List<Event> events) throws HistoryFormatException {
-        long[] timesNs = EventTime.of(events);
+        long[] timesNs = EventTime.parseNanos(events);
         boolean isOneFile = true;
         for (Event event : events) {
             isOneFile &= event.source() == events.get(0).source();
         }
         if (!isOneFile) {
-            return ofFiles(events, timesNs);
+            return ofMultipleFiles(events, timesNs);
         }
-        return timesNs == null ? new EventOrder(events, null, null) : of(events, timesNs);
+        return timesNs == null ? new EventOrder(events, null, null) : ofSingleFile(events, timesNs);
     }
 
     /**
@@ -46,50 +46,50 @@ record EventOrder(List<Event> events, long[] timesNs, String remark) {
      * each write their own file may all use the same process name, so if operations of one process would overlap,
      * process names are made unique per file.
      */
-    private static EventOrder ofFiles(List<Event> events, long[] timesNs) throws HistoryFormatException {
+    private static EventOrder ofMultipleFiles(List<Event> events, long[] timesNs) throws HistoryFormatException {
         if (timesNs == null) {
             throw events.get(0).error("several files can be judged together only if each event has a time");
         }
-        String remark = "The events were sorted by time.";
-        EventOrder order = sorted(events, timesNs, remark);
-        return takesTurns(order.events)
+        String warning = "The events were sorted by time.";
+        EventOrder order = sortByTime(events, timesNs, warning);
+        return hasSequentialProcesses(order.events)
                 ? order
-                : sorted(events.stream().map(Event::ofItsFile).toList(), timesNs, remark);
+                : sortByTime(events.stream().map(Event::withProcessScopedToFile).toList(), timesNs, warning);
     }
 
-    private static EventOrder sorted(List<Event> events, long[] timesNs, String remark) {
-        List<Integer> sorted = new ArrayList<>();
+    private static EventOrder sortByTime(List<Event> events, long[] timesNs, String warning) {
+        List<Integer> indexes = new ArrayList<>();
         for (int i = 0; i < timesNs.length; i++) {
-            sorted.add(i);
+            indexes.add(i);
         }
-        sorted.sort(Comparator.comparingLong(i -> timesNs[i]));
+        indexes.sort(Comparator.comparingLong(i -> timesNs[i]));
         return new EventOrder(
-                sorted.stream().map(events::get).toList(),
-                sorted.stream().mapToLong(i -> timesNs[i]).toArray(),
-                remark);
+                indexes.stream().map(events::get).toList(),
+                indexes.stream().mapToLong(i -> timesNs[i]).toArray(),
+                warning);
     }
 
-    private static EventOrder of(List<Event> events, long[] timesNs) throws HistoryFormatException {
-        int back = 1;
-        while (back < timesNs.length && timesNs[back] >= timesNs[back - 1]) {
-            back++;
+    private static EventOrder ofSingleFile(List<Event> events, long[] timesNs) throws HistoryFormatException {
+        int firstOutOfOrder = 1;
+        while (firstOutOfOrder < timesNs.length && timesNs[firstOutOfOrder] >= timesNs[firstOutOfOrder - 1]) {
+            firstOutOfOrder++;
         }
-        if (back >= timesNs.length) {
-            return new EventOrder(events, isFine(events, timesNs) ? timesNs : null, null);
+        if (firstOutOfOrder >= timesNs.length) {
+            return new EventOrder(events, hasPreciseTimestamps(events, timesNs) ? timesNs : null, null);
         }
-        int line = events.get(back).line();
-        if (!isBlockBack(events, timesNs)) {
-            String late = "Line " + line + " has a slightly earlier time than the line before; the order of the lines "
-                    + "was kept.";
-            return new EventOrder(events, null, late);
+        int line = events.get(firstOutOfOrder).line();
+        if (!hasOutOfOrderBlock(events, timesNs)) {
+            String lateLineWarning = "Line " + line
+                    + " has a slightly earlier time than the line before; the order of the lines " + "was kept.";
+            return new EventOrder(events, null, lateLineWarning);
         }
-        String where = "The time goes back in line " + line;
-        EventOrder byTime = sorted(events, timesNs, where + ": the events were sorted by time.");
-        if (!takesTurns(byTime.events)) {
-            String doubled =
+        String warningPrefix = "The time goes back in line " + line;
+        EventOrder byTime = sortByTime(events, timesNs, warningPrefix + ": the events were sorted by time.");
+        if (!hasSequentialProcesses(byTime.events)) {
+            String overlapWarning =
                     ", but sorted by time a process would have two calls at once, so the order of the lines was kept. Are these"
                             + " the files of several clients? Then name them one by one: kvctl check FILE FILE ...";
-            return new EventOrder(events, null, where + doubled);
+            return new EventOrder(events, null, warningPrefix + overlapWarning);
         }
         return byTime;
     }
@@ -99,21 +99,21 @@ record EventOrder(List<Event> events, long[] timesNs, String remark) {
      * concurrent, which hides violations. So if an invocation follows a response with the same timestamp, and the
      * timestamps do not have nanosecond precision, line order is used instead.
      */
-    private static boolean isFine(List<Event> events, long[] timesNs) throws HistoryFormatException {
+    private static boolean hasPreciseTimestamps(List<Event> events, long[] timesNs) throws HistoryFormatException {
         long lastNs = Long.MIN_VALUE;
-        boolean answered = false; // Whether a response has been seen at the timestamp {@code lastNs}.
+        boolean sawResponse = false; // Whether a response has been seen at the timestamp {@code lastNs}.
         boolean tied = false;
         boolean coarse = true;
         for (int i = 0; i < timesNs.length; i++) {
-            boolean called = events.get(i).word("type").equals("invoke");
-            answered &= timesNs[i] == lastNs;
-            tied |= answered && called;
-            answered |= !called;
-            coarse &= timesNs[i] % FINE_NS == 0;
+            boolean isInvocation = events.get(i).requireKeyword("type").equals("invoke");
+            sawResponse &= timesNs[i] == lastNs;
+            tied |= sawResponse && isInvocation;
+            sawResponse |= !isInvocation;
+            coarse &= timesNs[i] % COARSE_CLOCK_TICK_NS == 0;
             lastNs = timesNs[i];
         }
         long spanNs = timesNs.length == 0 ? 0 : lastNs - timesNs[0];
-        return !tied || !coarse && spanNs / timesNs.length >= FINE_NS;
+        return !tied || !coarse && spanNs / timesNs.length >= COARSE_CLOCK_TICK_NS;
     }
 
     /**
@@ -122,20 +122,20 @@ record EventOrder(List<Event> events, long[] timesNs, String remark) {
      * belongs to another block if it is listed after a complete operation whose invocation and response both have later
      * timestamps, or if it would be more than {@link #MAX_LOGGING_DELAY_NS} late.
      */
-    private static boolean isBlockBack(List<Event> events, long[] timesNs) throws HistoryFormatException {
-        Map<Object, Long> calledNs = new HashMap<>();
+    private static boolean hasOutOfOrderBlock(List<Event> events, long[] timesNs) throws HistoryFormatException {
+        Map<Object, Long> invokedNs = new HashMap<>();
         long overtakenNs = Long.MIN_VALUE;
         long latestNs = timesNs[0];
         for (int i = 0; i < timesNs.length; i++) {
             latestNs = Math.max(latestNs, timesNs[i]);
-            if (timesNs[i] < overtakenNs || latestNs - timesNs[i] > LATE_NS) {
+            if (timesNs[i] < overtakenNs || latestNs - timesNs[i] > MAX_LOGGING_DELAY_NS) {
                 return true;
             }
             Object process = events.get(i).get("process");
-            if (events.get(i).word("type").equals("invoke")) {
-                calledNs.put(process, timesNs[i]);
+            if (events.get(i).requireKeyword("type").equals("invoke")) {
+                invokedNs.put(process, timesNs[i]);
             } else {
-                long callNs = calledNs.getOrDefault(process, Long.MIN_VALUE);
+                long callNs = invokedNs.getOrDefault(process, Long.MIN_VALUE);
                 overtakenNs = Math.max(overtakenNs, Math.min(callNs, timesNs[i]));
             }
         }
@@ -146,12 +146,12 @@ record EventOrder(List<Event> events, long[] timesNs, String remark) {
      * Returns whether invocations and responses alternate in every process, so that no process has two pending
      * operations.
      */
-    private static boolean takesTurns(List<Event> events) throws HistoryFormatException {
-        Set<Object> waiting = new HashSet<>();
+    private static boolean hasSequentialProcesses(List<Event> events) throws HistoryFormatException {
+        Set<Object> pending = new HashSet<>();
         for (Event event : events) {
             Object process = event.get("process");
-            boolean called = event.word("type").equals("invoke");
-            if (called ? !waiting.add(process) : !waiting.remove(process)) {
+            boolean isInvocation = event.requireKeyword("type").equals("invoke");
+            if (isInvocation ? !pending.add(process) : !pending.remove(process)) {
                 return false;
             }
         }

@@ -16,33 +16,33 @@ import java.util.List;
  * An ISO date without a time zone is treated as UTC, which does not affect the order. Stateless.
  */
 final class EventTime {
-    private static final int[] DIGITS = {9, 6};
+    private static final int[] DECIMAL_SHIFTS_TO_NANOS = {9, 6};
 
     private EventTime() {}
 
     /** Returns the time of each event in nanoseconds, or null if any event has no usable timestamp. */
-    static long[] of(List<Event> events) {
+    static long[] parseNanos(List<Event> events) {
         long[] timesNs = new long[events.size()];
         for (int i = 0; i < timesNs.length; i++) {
             if (!(events.get(i).get("time") instanceof Long timeNs)) {
-                return ofOthers(events);
+                return parseDecimalsAndDates(events);
             }
             timesNs[i] = timeNs;
         }
         return timesNs;
     }
 
-    private static long[] ofOthers(List<Event> events) {
+    private static long[] parseDecimalsAndDates(List<Event> events) {
         BigDecimal[] times = new BigDecimal[events.size()];
         BigDecimal largest = BigDecimal.ZERO;
         for (int i = 0; i < times.length; i++) {
-            times[i] = seconds(events.get(i).get("time"));
+            times[i] = parseSeconds(events.get(i).get("time"));
             if (times[i] == null) {
                 return null;
             }
             largest = largest.max(times[i].abs());
         }
-        for (int digits : DIGITS) {
+        for (int digits : DECIMAL_SHIFTS_TO_NANOS) {
             if (largest.compareTo(BigDecimal.valueOf(Long.MAX_VALUE, digits)) < 0) {
                 long[] timesNs = new long[times.length];
                 for (int i = 0; i < times.length; i++) {
@@ -54,11 +54,11 @@ final class EventTime {
         return null;
     }
 
-    private static BigDecimal seconds(Object time) {
-        if (time instanceof Long whole) {
-            return BigDecimal.valueOf(whole);
+    private static BigDecimal parseSeconds(Object time) {
+        if (time instanceof Long integer) {
+            return BigDecimal.valueOf(integer);
         }
-        String text = time instanceof String || time instanceof Edn.Word ? time.toString() : "";
+        String text = time instanceof String || time instanceof EdnParser.Symbol ? time.toString() : "";
         try {
             if (text.indexOf('T') > 0) {
                 TemporalAccessor date =
@@ -66,7 +66,7 @@ final class EventTime {
                 Instant instant =
                         date instanceof LocalDateTime local ? local.toInstant(ZoneOffset.UTC) : Instant.from(date);
                 return BigDecimal.valueOf(instant.getEpochSecond())
-                        .add(BigDecimal.valueOf(instant.getNano(), DIGITS[0]));
+                        .add(BigDecimal.valueOf(instant.getNano(), DECIMAL_SHIFTS_TO_NANOS[0]));
             }
             return new BigDecimal(text);
         } catch (DateTimeException | NumberFormatException e) {

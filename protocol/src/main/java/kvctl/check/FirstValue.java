@@ -13,9 +13,9 @@ import java.util.Set;
  */
 public final class FirstValue {
     /** Common initial values. They are tried even if an operation in the history also writes them. */
-    private static final Set<String> USUAL = Set.of("0", "");
+    private static final Set<String> COMMON_INITIAL_VALUES = Set.of("0", "");
 
-    private static final int TRIES = 3;
+    private static final int MAX_CANDIDATES = 3;
 
     private FirstValue() {}
 
@@ -27,18 +27,20 @@ public final class FirstValue {
      */
     public static Optional<String> explaining(History history, Verdict violated, Budget budget) {
         List<Operation> all = history.operations();
-        boolean known = history.first() != null || all.stream().anyMatch(op -> op.version() != Operation.NOT_TOLD);
-        if (known || violated.kind() != Verdict.Kind.VIOLATED) {
+        boolean isInitialStateKnown =
+                history.first() != null || all.stream().anyMatch(op -> op.version() != Operation.NOT_TOLD);
+        if (isInitialStateKnown || violated.kind() != Verdict.Kind.VIOLATED) {
             return Optional.empty();
         }
         return history.of(violated.key()).stream()
-                .filter(Operation::done)
+                .filter(Operation::isDone)
                 .sorted(Comparator.comparingLong(Operation::endNs))
-                .map(op -> op.write() ? op.call().expectedValue() : op.value())
+                .map(op -> op.isWrite() ? op.call().expectedValue() : op.value())
                 .filter(Objects::nonNull)
                 .distinct()
-                .filter(value -> USUAL.contains(value) || all.stream().noneMatch(op -> value.equals(op.argument())))
-                .limit(TRIES)
+                .filter(value -> COMMON_INITIAL_VALUES.contains(value)
+                        || all.stream().noneMatch(op -> value.equals(op.argument())))
+                .limit(MAX_CANDIDATES)
                 .filter(value -> !Linearizability.isViolated(history.from(value), budget))
                 .findFirst();
     }

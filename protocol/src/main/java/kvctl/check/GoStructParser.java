@@ -12,16 +12,18 @@ import java.util.regex.Pattern;
  * individually or as a slice. These formats do not quote strings, so ambiguous input is rejected. Stateless.
  */
 final class GoStructParser {
-    private static final int LINE_CHARS_MAX = 100_000_000;
-    private static final int START_CHARS = 20;
-    private static final Pattern START = Pattern.compile("\\[\\][a-z]|\\[?\\{(?:ClientId:|Input:|\\{[0-9]|[0-9]+ \\{)");
+    private static final int MAX_LINE_CHARS = 100_000_000;
+    private static final int LOOKAHEAD_CHARS = 20;
+    private static final Pattern GO_OUTPUT_PREFIX =
+            Pattern.compile("\\[\\][a-z]|\\[?\\{(?:ClientId:|Input:|\\{[0-9]|[0-9]+ \\{)");
     private static final Pattern DIGITS = Pattern.compile("[0-9]{1,9}");
-    private static final Pattern BETWEEN = Pattern.compile("[\\s,\\[\\]]*");
-    private static final String REST = "(?: (?:Metadata:)?<nil>)?(?: (?:_:)?\\{\\})?\\}";
-    private static final Pattern NAMED = Pattern.compile(
-            "\\{(?:ClientId:(\\d+) )?Input:\\{([^{}]*)\\} Call:(\\d+) Output:\\{([^{}]*)\\} Return:(\\d+)" + REST);
-    private static final Pattern PLAIN =
-            Pattern.compile("\\{(?:(\\d+) )?\\{([^{}]*)\\} (\\d+) \\{([^{}]*)\\} (\\d+)" + REST);
+    private static final Pattern SEPARATORS = Pattern.compile("[\\s,\\[\\]]*");
+    private static final String OPERATION_SUFFIX = "(?: (?:Metadata:)?<nil>)?(?: (?:_:)?\\{\\})?\\}";
+    private static final Pattern NAMED_OPERATION = Pattern.compile(
+            "\\{(?:ClientId:(\\d+) )?Input:\\{([^{}]*)\\} Call:(\\d+) Output:\\{([^{}]*)\\} Return:(\\d+)"
+                    + OPERATION_SUFFIX);
+    private static final Pattern POSITIONAL_OPERATION =
+            Pattern.compile("\\{(?:(\\d+) )?\\{([^{}]*)\\} (\\d+) \\{([^{}]*)\\} (\\d+)" + OPERATION_SUFFIX);
 
     private static final Pattern NAMED_INPUT =
             Pattern.compile("(?i)Op:(\\S+) Key:(.*?) Value:(.*?)(?: Version:(\\d+))?");
@@ -37,52 +39,53 @@ final class GoStructParser {
      * Returns whether the input starts like a printed Go struct or slice, without consuming anything. An EDN map never
      * starts with such keys.
      */
-    static boolean isNext(SourceReader text) throws IOException {
+    static boolean looksLikeGoOutput(SourceReader text) throws IOException {
         StringBuilder start = new StringBuilder();
-        for (int i = 0; i < START_CHARS && text.peek(i) != SourceReader.END; i++) {
+        for (int i = 0; i < LOOKAHEAD_CHARS && text.peek(i) != SourceReader.EOF; i++) {
             start.append((char) text.peek(i));
         }
-        return START.matcher(start).lookingAt();
+        return GO_OUTPUT_PREFIX.matcher(start).lookingAt();
     }
 
-    static HistoryFormat.Reading read(List<SourceReader> texts) throws IOException {
+    static HistoryFormat.Reading read(List<SourceReader> sources) throws IOException {
         PorcupineHistory history = new PorcupineHistory();
-        for (SourceReader text : texts) {
-            while (text.peek() != SourceReader.END) {
+        for (SourceReader text : sources) {
+            while (text.peek() != SourceReader.EOF) {
                 int line = text.line();
-                read(text.line(LINE_CHARS_MAX), line, text.source(), history);
+                parseLine(text.readLine(MAX_LINE_CHARS), line, text.source(), history);
             }
         }
-        return history.reading();
+        return history.build();
     }
 
-    private static void read(String row, int line, int source, PorcupineHistory history) throws HistoryFormatException {
-        Matcher between = BETWEEN.matcher(row);
-        int at = 0;
-        while (between.find(at) && between.end() < row.length()) {
-            at = between.end();
-            Matcher operation = NAMED.matcher(row).region(at, row.length());
+    private static void parseLine(String row, int line, int source, PorcupineHistory history)
+            throws HistoryFormatException {
+        Matcher separators = SEPARATORS.matcher(row);
+        int offset = 0;
+        while (separators.find(offset) && separators.end() < row.length()) {
+            offset = separators.end();
+            Matcher operation = NAMED_OPERATION.matcher(row).region(offset, row.length());
             boolean isNamed = operation.lookingAt();
-            if (!isNamed && !operation.usePattern(PLAIN).lookingAt()) {
-                throw unclear(line, at, source);
+            if (!isNamed && !operation.usePattern(POSITIONAL_OPERATION).lookingAt()) {
+                throw ambiguousInputError(line, offset, source);
             }
             Map<String, Object> fields = new HashMap<>();
-            fields.put("clientid", number(operation.group(1)));
-            fields.put("call", number(operation.group(3)));
-            fields.put("return", number(operation.group(5)));
+            fields.put("clientid", parseNumber(operation.group(1)));
+            fields.put("call", parseNumber(operation.group(3)));
+            fields.put("return", parseNumber(operation.group(5)));
             String input = operation.group(2);
             String output = operation.group(4);
             boolean isVersioned = VERSIONED_INPUT.matcher(input).matches()
                     && VERSIONED_OUTPUT.matcher(output).matches();
             Pattern inputs = isNamed ? NAMED_INPUT : isVersioned ? VERSIONED_INPUT : INPUT;
             Pattern outputs = isNamed ? NAMED_OUTPUT : isVersioned ? VERSIONED_OUTPUT : OUTPUT;
-            fields.put("input", part(inputs.matcher(input), List.of("op", "key", "value", "version")));
-            fields.put("output", part(outputs.matcher(output), List.of("value", "version", "err")));
+            fields.put("input", parseStructFields(inputs.matcher(input), List.of("op", "key", "value", "version")));
+            fields.put("output", parseStructFields(outputs.matcher(output), List.of("value", "version", "err")));
             if (fields.containsValue(null)) {
-                throw unclear(line, at, source);
+                throw ambiguousInputError(line, offset, source);
             }
-            history.add(fields, line, at + 1, source);
-            at = operation.end();
+            history.add(fields, line, offset + 1, source);
+            offset = operation.end();
         }
     }
 
@@ -90,33 +93,33 @@ final class GoStructParser {
      * Maps the capture groups of an input or output struct to {@code names}. Returns null if the struct does not match
      * the pattern.
      */
-    private static Map<String, Object> part(Matcher part, List<String> names) {
-        if (!part.matches()) {
+    private static Map<String, Object> parseStructFields(Matcher matcher, List<String> names) {
+        if (!matcher.matches()) {
             return null;
         }
         Map<String, Object> fields = new HashMap<>();
-        for (int i = 0; i < part.groupCount(); i++) {
+        for (int i = 0; i < matcher.groupCount(); i++) {
             String name = names.get(i);
-            String value = part.group(i + 1);
+            String value = matcher.group(i + 1);
             if (value != null) {
                 boolean isNumber = name.equals("version")
                         || name.equals("op") && DIGITS.matcher(value).matches();
-                fields.put(name, isNumber ? number(value) : value);
+                fields.put(name, isNumber ? parseNumber(value) : value);
             }
         }
         return fields;
     }
 
-    private static Object number(String digits) {
-        return digits == null ? 0L : Edn.word(digits);
+    private static Object parseNumber(String digits) {
+        return digits == null ? 0L : EdnParser.parseAtom(digits);
     }
 
-    private static HistoryFormatException unclear(int line, int at, int source) {
+    private static HistoryFormatException ambiguousInputError(int line, int offset, int source) {
         return new HistoryFormatException(
                         line,
-                        at + 1,
+                        offset + 1,
                         "this output of Go does not show where a key ends and its value begins: write the operations "
                                 + "as JSON, with json.Marshal, or print them with %+v")
-                .in(source);
+                .inFile(source);
     }
 }

@@ -13,7 +13,7 @@ import java.util.TreeMap;
  */
 public record History(List<Operation> operations, String first) {
     /** The process id of the synthetic write that sets a key's initial state. */
-    static final int NOBODY = -1;
+    static final int INITIAL_STATE_PROCESS = -1;
 
     /** Creates a history in which no key exists initially. */
     public History(List<Operation> operations) {
@@ -24,8 +24,8 @@ public record History(List<Operation> operations, String first) {
      * Returns a history with the same operations in which every key has the given initial value. Null means that keys
      * do not exist initially.
      */
-    public History from(String newFirst) {
-        return new History(operations, newFirst);
+    public History from(String initialValue) {
+        return new History(operations, initialValue);
     }
 
     /** Returns all operations on a key, in history order. */
@@ -40,11 +40,11 @@ public record History(List<Operation> operations, String first) {
      * definitely failed carry no information and are dropped. Writes with an unknown outcome get no end time. If there
      * is an initial value, a synthetic put of it precedes all other operations.
      */
-    Map<String, List<Operation>> byKey() {
+    Map<String, List<Operation>> partitionByKey() {
         Map<String, List<Operation>> keys = new TreeMap<>();
         for (Operation operation : operations) {
             boolean unknown = operation.outcome() == Operation.Outcome.UNKNOWN;
-            if (operation.done() || unknown && operation.write()) {
+            if (operation.isDone() || unknown && operation.isWrite()) {
                 keys.computeIfAbsent(operation.key(), key -> new ArrayList<>())
                         .add(unknown ? operation.call().unknown() : operation);
             }
@@ -52,8 +52,8 @@ public record History(List<Operation> operations, String first) {
         if (first != null) {
             long beforeNs =
                     operations.stream().mapToLong(Operation::startNs).min().orElse(0) - 1;
-            keys.forEach((key, all) ->
-                    all.add(0, Call.put(NOBODY, key, first, beforeNs).written(beforeNs, Operation.NOT_TOLD)));
+            keys.forEach((key, all) -> all.add(
+                    0, Call.put(INITIAL_STATE_PROCESS, key, first, beforeNs).written(beforeNs, Operation.NOT_TOLD)));
         }
         return keys;
     }

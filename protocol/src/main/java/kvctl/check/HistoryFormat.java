@@ -27,13 +27,13 @@ public enum HistoryFormat {
         }
     };
 
-    private static final int AHEAD_MAX = 1000;
+    private static final int MAX_LOOKAHEAD_CHARS = 1000;
 
     /**
      * The characters with which EDN input can start. Input that starts with any other character is read as a table or
      * log.
      */
-    private static final String FORMS = "[({])}#;";
+    private static final String EDN_START_CHARS = "[({])}#;";
 
     /**
      * Writes a history in this format. Only {@link #JSON} is lossless: EDN omits log indexes, and renumbers a process
@@ -69,55 +69,58 @@ public enum HistoryFormat {
      * decoded as in {@link #read(InputStream)}.
      */
     public static Reading readAll(List<? extends InputStream> files) throws IOException {
-        List<SourceReader> texts = new ArrayList<>();
+        List<SourceReader> sources = new ArrayList<>();
         for (InputStream file : files) {
-            texts.add(new SourceReader(new TextDecoder(file), texts.size()));
+            sources.add(new SourceReader(new TextDecoder(file), sources.size()));
         }
         try {
-            return read(texts);
+            return read(sources);
         } catch (HistoryFormatException e) {
-            throw e.in(lastBegun(texts));
-        } catch (TextDecoder.Unreadable e) {
-            throw new HistoryFormatException(e.line(), e.column(), e.getMessage()).in(lastBegun(texts));
+            throw e.inFile(lastStartedFileIndex(sources));
+        } catch (TextDecoder.UnreadableTextException e) {
+            throw new HistoryFormatException(e.line(), e.column(), e.getMessage())
+                    .inFile(lastStartedFileIndex(sources));
         }
     }
 
-    private static int lastBegun(List<SourceReader> texts) {
+    private static int lastStartedFileIndex(List<SourceReader> sources) {
         int last = 0;
-        for (SourceReader text : texts) {
-            last = text.isBegun() ? text.source() : last;
+        for (SourceReader text : sources) {
+            last = text.hasStarted() ? text.source() : last;
         }
         return last;
     }
 
-    private static Reading read(List<SourceReader> texts) throws IOException {
-        SourceReader text = texts.get(0);
+    private static Reading read(List<SourceReader> sources) throws IOException {
+        SourceReader text = sources.get(0);
         if (text.peek() == '\ufeff') {
             text.next();
         }
         // Leading whitespace and Markdown code fences are skipped the same way in all formats.
-        new JsonReader(text).skip();
-        if (GoStructParser.isNext(text)) {
-            return GoStructParser.read(texts);
+        new JsonReader(text).skipWhitespace();
+        if (GoStructParser.looksLikeGoOutput(text)) {
+            return GoStructParser.read(sources);
         }
-        int ahead = text.peek() == '[' ? blank(text, 1) : 0;
-        boolean object = text.peek(ahead) == '{';
-        int inside = object ? blank(text, ahead + 1) : 0;
-        if (object && (text.peek(inside) == '"' || ahead == 0 && text.peek(inside) == '}')) {
-            return JsonHistory.read(texts);
+        int ahead = text.peek() == '[' ? findNonWhitespace(text, 1) : 0;
+        boolean isObject = text.peek(ahead) == '{';
+        int inside = isObject ? findNonWhitespace(text, ahead + 1) : 0;
+        if (isObject && (text.peek(inside) == '"' || ahead == 0 && text.peek(inside) == '}')) {
+            return JsonHistory.read(sources);
         }
         boolean isComment = text.peek() == '#' && Character.isWhitespace(text.peek(1));
-        boolean isForm = text.peek() == SourceReader.END || FORMS.indexOf(text.peek()) >= 0 && !isComment;
-        return isForm ? EdnHistory.read(texts) : TableHistory.read(texts);
+        boolean isEdn = text.peek() == SourceReader.EOF || EDN_START_CHARS.indexOf(text.peek()) >= 0 && !isComment;
+        return isEdn ? EdnHistory.read(sources) : TableHistory.read(sources);
     }
 
     /**
      * Returns the lookahead offset of the first non-whitespace character at or after {@code from}, without consuming
      * input.
      */
-    private static int blank(SourceReader text, int from) throws IOException {
+    private static int findNonWhitespace(SourceReader text, int from) throws IOException {
         int ahead = from;
-        while (ahead < AHEAD_MAX && text.peek(ahead) != SourceReader.END && Character.isWhitespace(text.peek(ahead))) {
+        while (ahead < MAX_LOOKAHEAD_CHARS
+                && text.peek(ahead) != SourceReader.EOF
+                && Character.isWhitespace(text.peek(ahead))) {
             ahead++;
         }
         return ahead;

@@ -13,12 +13,12 @@ public final class HistoryFormatException extends IOException {
     private int source = -1;
 
     HistoryFormatException(int line, int column, String message) {
-        super("line " + line + ", column " + column + ": " + message + remark(message));
+        super("line " + line + ", column " + column + ": " + message + confusableCharHint(message));
     }
 
     /** Records the index of the file that contains the error, unless one is already set, and returns this exception. */
-    HistoryFormatException in(int newSource) {
-        source = source < 0 ? newSource : source;
+    HistoryFormatException inFile(int fileIndex) {
+        source = source < 0 ? fileIndex : source;
         return this;
     }
 
@@ -31,9 +31,11 @@ public final class HistoryFormatException extends IOException {
      * Returns a message suffix that names an invisible or look-alike character in the message, or an empty string.
      * Without it, the error could appear to contradict what the user sees.
      */
-    private static String remark(String message) {
-        int odd = Confusables.indexIn(message);
-        boolean isTold = odd < 0 || message.contains("U+");
-        return isTold ? "" : "; there is " + Confusables.called(message.charAt(odd)) + " in it";
+    private static String confusableCharHint(String message) {
+        int confusableIndex = Confusables.indexOfConfusable(message);
+        boolean needsNoHint = confusableIndex < 0 || message.contains("U+");
+        return needsNoHint
+                ? ""
+                : "; there is " + Confusables.describeCharacter(message.charAt(confusableIndex)) + " in it";
     }
 }

@@ -43,15 +43,15 @@ final class JsonHistory {
      * Reads JSON objects, at the top level or inside arrays. The objects must all be native operations, all Jepsen
      * events or all Porcupine operations.
      */
-    static HistoryFormat.Reading read(List<SourceReader> texts) throws IOException {
+    static HistoryFormat.Reading read(List<SourceReader> sources) throws IOException {
         List<Operation> operations = new ArrayList<>();
         List<Event> events = new ArrayList<>();
         PorcupineHistory porcupine = new PorcupineHistory();
-        for (SourceReader text : texts) {
+        for (SourceReader text : sources) {
             read(text, operations, events, porcupine);
         }
         if (!porcupine.isEmpty()) {
-            return porcupine.reading();
+            return porcupine.build();
         }
         return events.isEmpty()
                 ? new HistoryFormat.Reading(new History(List.copyOf(operations)), null)
@@ -62,35 +62,37 @@ final class JsonHistory {
             SourceReader text, List<Operation> operations, List<Event> events, PorcupineHistory porcupine)
             throws IOException {
         JsonReader json = new JsonReader(text);
-        boolean inOne = false;
+        boolean inArray = false;
         boolean isClosed = false;
-        for (int c = json.skip(); c != SourceReader.END && !(isClosed && c != '[' && c != '{'); c = json.skip()) {
-            boolean opens = !inOne && c == '[';
-            boolean closes = inOne && c == ']';
+        for (int c = json.skipWhitespace();
+                c != SourceReader.EOF && !(isClosed && c != '[' && c != '{');
+                c = json.skipWhitespace()) {
+            boolean opens = !inArray && c == '[';
+            boolean closes = inArray && c == ']';
             if (opens || closes) {
                 text.next();
-                inOne = opens;
+                inArray = opens;
                 isClosed = closes; // A concatenated file may follow the closing bracket.
                 continue;
             }
             int line = text.line();
             int column = text.column();
-            Map<String, JsonReader.Field> fields = json.object();
-            refuseOddNames(fields);
+            Map<String, JsonReader.Field> fields = json.readObject();
+            rejectConfusableFieldNames(fields);
             boolean isFirst = operations.isEmpty() && events.isEmpty();
-            if (!porcupine.isEmpty() || isFirst && PorcupineHistory.isOperation(fields.keySet())) {
+            if (!porcupine.isEmpty() || isFirst && PorcupineHistory.hasOperationFields(fields.keySet())) {
                 porcupine.add(fields, line, column, text.source());
             } else if (operations.isEmpty()
                     && (fields.containsKey("type") || fields.containsKey("f") || !events.isEmpty())) {
-                events.add(event(fields, line, column, text.source()));
+                events.add(toEvent(fields, line, column, text.source()));
             } else {
-                operations.add(new JsonHistory(line, column).operation(plain(fields)));
+                operations.add(new JsonHistory(line, column).parseOperation(toScalarFields(fields)));
             }
-            if (json.skip() == ',') {
+            if (json.skipWhitespace() == ',') {
                 text.next();
             }
         }
-        if (inOne) {
+        if (inArray) {
             throw text.error("the array is never closed");
         }
     }
@@ -99,29 +101,30 @@ final class JsonHistory {
      * Rejects field names that contain invisible or look-alike characters. Such a field would be ignored, and a lost
      * key or value could change the verdict.
      */
-    private static void refuseOddNames(Map<String, JsonReader.Field> fields) throws HistoryFormatException {
+    private static void rejectConfusableFieldNames(Map<String, JsonReader.Field> fields) throws HistoryFormatException {
         for (Map.Entry<String, JsonReader.Field> field : fields.entrySet()) {
-            int odd = Confusables.indexIn(field.getKey());
-            if (odd >= 0) {
+            int confusableIndex = Confusables.indexOfConfusable(field.getKey());
+            if (confusableIndex >= 0) {
                 throw new HistoryFormatException(
                         field.getValue().line(),
-                        field.getValue().column() + 1 + odd,
-                        Confusables.advice(field.getKey().charAt(odd)));
+                        field.getValue().column() + 1 + confusableIndex,
+                        Confusables.formatAdvice(field.getKey().charAt(confusableIndex)));
             }
         }
     }
 
-    private static Event event(Map<String, JsonReader.Field> fields, int line, int column, int source) {
+    private static Event toEvent(Map<String, JsonReader.Field> fields, int line, int column, int source) {
         Map<String, Object> event = new LinkedHashMap<>();
-        fields.forEach((name, field) -> event.put(Event.name(name), field.value()));
+        fields.forEach((name, field) -> event.put(Event.normalizeFieldName(name), field.value()));
         if (event.get("process") instanceof String process && process.matches("[0-9]{1,9}")) {
             event.put("process", Long.valueOf(process));
         }
         return Event.of(event, line, column, source);
     }
 
-    private static Map<String, Object> plain(Map<String, JsonReader.Field> fields) throws HistoryFormatException {
-        Map<String, Object> plain = new LinkedHashMap<>();
+    private static Map<String, Object> toScalarFields(Map<String, JsonReader.Field> fields)
+            throws HistoryFormatException {
+        Map<String, Object> scalars = new LinkedHashMap<>();
         for (Map.Entry<String, JsonReader.Field> entry : fields.entrySet()) {
             JsonReader.Field field = entry.getValue();
             if (!FIELDS.contains(entry.getKey())) {
@@ -132,19 +135,20 @@ final class JsonHistory {
             }
             Object value = field.value();
             if (value != null && !(value instanceof String || value instanceof Long || value instanceof Boolean)) {
-                String shown = value instanceof Edn.Word ? "'" + value + "'" : value instanceof List ? "'['" : "'{'";
-                throw JsonReader.unexpected(field.valueLine(), field.valueColumn(), shown);
+                String description =
+                        value instanceof EdnParser.Symbol ? "'" + value + "'" : value instanceof List ? "'['" : "'{'";
+                throw JsonReader.unexpectedValueError(field.valueLine(), field.valueColumn(), description);
             }
-            plain.put(entry.getKey(), value);
+            scalars.put(entry.getKey(), value);
         }
-        return plain;
+        return scalars;
     }
 
-    private Operation operation(Map<String, Object> fields) throws HistoryFormatException {
-        Operation.Kind kind = one(Operation.Kind.values(), need(fields, "kind", String.class));
-        String argument = get(fields, "argument", String.class, null);
-        String expectedValue = get(fields, "expectedValue", String.class, null);
-        long expectedVersion = version(fields, "expectedVersion");
+    private Operation parseOperation(Map<String, Object> fields) throws HistoryFormatException {
+        Operation.Kind kind = parseEnum(Operation.Kind.values(), requiredField(fields, "kind", String.class));
+        String argument = optionalField(fields, "argument", String.class, null);
+        String expectedValue = optionalField(fields, "expectedValue", String.class, null);
+        long expectedVersion = parseVersion(fields, "expectedVersion");
         boolean writes = kind != Operation.Kind.GET && kind != Operation.Kind.DELETE;
         if (writes == (argument == null)) {
             throw error(
@@ -154,26 +158,27 @@ final class JsonHistory {
         if (expected != (kind == Operation.Kind.CAS ? 1 : 0)) {
             throw error("either 'expectedVersion' or 'expectedValue' is needed in a cas, and allowed only there");
         }
-        long startNs = need(fields, "startNs", Long.class);
-        int process = smallInt("process", need(fields, "process", Long.class));
-        String key = need(fields, "key", String.class);
+        long startNs = requiredField(fields, "startNs", Long.class);
+        int process = toBoundedInt("process", requiredField(fields, "process", Long.class));
+        String key = requiredField(fields, "key", String.class);
         Call call = new Call(process, kind, key, argument, expectedVersion, expectedValue, startNs);
-        Operation.Outcome outcome = one(Operation.Outcome.values(), need(fields, "outcome", String.class));
+        Operation.Outcome outcome =
+                parseEnum(Operation.Outcome.values(), requiredField(fields, "outcome", String.class));
         if (outcome == Operation.Outcome.UNKNOWN) {
             return call.unknown();
         }
-        long endNs = need(fields, "endNs", Long.class);
+        long endNs = requiredField(fields, "endNs", Long.class);
         if (endNs < startNs) {
             throw error("the operation ends before it starts");
         }
-        return outcome == Operation.Outcome.FAILED ? call.failed(endNs) : answered(call, endNs, fields);
+        return outcome == Operation.Outcome.FAILED ? call.failed(endNs) : parseCompletion(call, endNs, fields);
     }
 
-    private Operation answered(Call call, long endNs, Map<String, Object> fields) throws HistoryFormatException {
-        String value = get(fields, "value", String.class, null);
-        long version = version(fields, "version");
+    private Operation parseCompletion(Call call, long endNs, Map<String, Object> fields) throws HistoryFormatException {
+        String value = optionalField(fields, "value", String.class, null);
+        long version = parseVersion(fields, "version");
         boolean read = call.kind() == Operation.Kind.GET;
-        boolean effective = get(fields, "effective", Boolean.class, !read);
+        boolean effective = optionalField(fields, "effective", Boolean.class, !read);
         if (read ? effective : value != null) {
             throw error(
                     read
@@ -186,47 +191,48 @@ final class JsonHistory {
         Operation operation = read
                 ? call.read(endNs, value, version)
                 : effective ? call.written(endNs, version) : call.unchanged(endNs, version);
-        int groupId = smallInt("groupId", get(fields, "groupId", Long.class, (long) Operation.NO_GROUP));
-        return operation.at(groupId, get(fields, "index", Long.class, Operation.NO_INDEX));
+        int groupId = toBoundedInt("groupId", optionalField(fields, "groupId", Long.class, (long) Operation.NO_GROUP));
+        return operation.at(groupId, optionalField(fields, "index", Long.class, Operation.NO_INDEX));
     }
 
-    private long version(Map<String, Object> fields, String name) throws HistoryFormatException {
-        long version = get(fields, name, Long.class, Operation.NOT_TOLD);
+    private long parseVersion(Map<String, Object> fields, String name) throws HistoryFormatException {
+        long version = optionalField(fields, name, Long.class, Operation.NOT_TOLD);
         if (version < Operation.NOT_TOLD) {
             throw error("'" + name + "' must not be negative");
         }
         return version;
     }
 
-    private int smallInt(String name, long value) throws HistoryFormatException {
+    private int toBoundedInt(String name, long value) throws HistoryFormatException {
         if (value < Operation.NO_GROUP || value > Integer.MAX_VALUE) {
             throw error("'" + name + "' must be a number from 0 to " + Integer.MAX_VALUE);
         }
         return (int) value;
     }
 
-    private <T> T need(Map<String, Object> fields, String name, Class<T> type) throws HistoryFormatException {
-        T value = get(fields, name, type, null);
+    private <T> T requiredField(Map<String, Object> fields, String name, Class<T> type) throws HistoryFormatException {
+        T value = optionalField(fields, name, type, null);
         if (value == null) {
             throw error("the field '" + name + "' is missing");
         }
         return value;
     }
 
-    private <T> T get(Map<String, Object> fields, String name, Class<T> type, T otherwise)
+    private <T> T optionalField(Map<String, Object> fields, String name, Class<T> type, T defaultValue)
             throws HistoryFormatException {
         Object value = fields.get(name);
         if (value == null) {
-            return otherwise;
+            return defaultValue;
         }
         if (!type.isInstance(value)) {
-            String wanted = type == Long.class ? "an integer" : type == Boolean.class ? "true or false" : "a string";
-            throw error("the field '" + name + "' must be " + wanted);
+            String expectedType =
+                    type == Long.class ? "an integer" : type == Boolean.class ? "true or false" : "a string";
+            throw error("the field '" + name + "' must be " + expectedType);
         }
         return type.cast(value);
     }
 
-    private <E extends Enum<E>> E one(E[] values, String name) throws HistoryFormatException {
+    private <E extends Enum<E>> E parseEnum(E[] values, String name) throws HistoryFormatException {
         for (E value : values) {
             if (value.name().toLowerCase(Locale.ROOT).equals(name)) {
                 return value;
@@ -245,33 +251,33 @@ final class JsonHistory {
         for (Operation op : history.operations()) {
             Call call = op.call();
             out.append("{\"process\":").append(Integer.toString(call.process()));
-            string(out, "kind", call.kind().name().toLowerCase(Locale.ROOT));
-            string(out, "key", call.key());
-            string(out, "argument", call.argument());
-            number(out, "expectedVersion", call.expectedVersion(), Operation.NOT_TOLD);
-            string(out, "expectedValue", call.expectedValue());
-            number(out, "startNs", call.startNs(), Long.MIN_VALUE);
-            number(out, "endNs", op.endNs(), Operation.OPEN);
-            string(out, "outcome", op.outcome().name().toLowerCase(Locale.ROOT));
-            string(out, "value", op.value());
-            number(out, "version", op.version(), Operation.NOT_TOLD);
-            if (op.done() && op.write()) {
+            writeStringField(out, "kind", call.kind().name().toLowerCase(Locale.ROOT));
+            writeStringField(out, "key", call.key());
+            writeStringField(out, "argument", call.argument());
+            writeNumberField(out, "expectedVersion", call.expectedVersion(), Operation.NOT_TOLD);
+            writeStringField(out, "expectedValue", call.expectedValue());
+            writeNumberField(out, "startNs", call.startNs(), Long.MIN_VALUE);
+            writeNumberField(out, "endNs", op.endNs(), Operation.OPEN);
+            writeStringField(out, "outcome", op.outcome().name().toLowerCase(Locale.ROOT));
+            writeStringField(out, "value", op.value());
+            writeNumberField(out, "version", op.version(), Operation.NOT_TOLD);
+            if (op.isDone() && op.isWrite()) {
                 out.append(",\"effective\":").append(Boolean.toString(op.effective()));
             }
-            number(out, "groupId", op.groupId(), Operation.NO_GROUP);
-            number(out, "index", op.index(), Operation.NO_INDEX);
+            writeNumberField(out, "groupId", op.groupId(), Operation.NO_GROUP);
+            writeNumberField(out, "index", op.index(), Operation.NO_INDEX);
             out.append("}\n");
         }
     }
 
-    private static void string(Appendable out, String name, String value) throws IOException {
+    private static void writeStringField(Appendable out, String name, String value) throws IOException {
         if (value != null) {
             out.append(",\"").append(name).append("\":").append(SourceReader.quote(value));
         }
     }
 
-    private static void number(Appendable out, String name, long value, long nothing) throws IOException {
-        if (value != nothing) {
+    private static void writeNumberField(Appendable out, String name, long value, long absentValue) throws IOException {
+        if (value != absentValue) {
             out.append(",\"").append(name).append("\":").append(Long.toString(value));
         }
     }

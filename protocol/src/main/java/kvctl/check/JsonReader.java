@@ -13,8 +13,8 @@ import java.util.regex.Pattern;
  * {@link Field}.
  */
 final class JsonReader {
-    private static final int DEPTH_MAX = 32;
-    private static final String ENDS = ",:\"[]{}";
+    private static final int MAX_DEPTH = 32;
+    private static final String DELIMITERS = ",:\"[]{}";
     private static final Pattern NUMBER = Pattern.compile("-?[0-9]+([.][0-9]+)?([eE][-+]?[0-9]+)?");
 
     /** The value of a JSON object's field, with the source positions of the field's name and value. */
@@ -32,9 +32,9 @@ final class JsonReader {
         this.text = text;
     }
 
-    int skip() throws IOException {
-        while (text.isAtFence() || text.peek() != SourceReader.END && Character.isWhitespace(text.peek())) {
-            if (text.isAtFence()) {
+    int skipWhitespace() throws IOException {
+        while (text.isAtCodeFence() || text.peek() != SourceReader.EOF && Character.isWhitespace(text.peek())) {
+            if (text.isAtCodeFence()) {
                 text.skipLine();
             } else {
                 text.next();
@@ -43,24 +43,24 @@ final class JsonReader {
         return text.peek();
     }
 
-    Map<String, Field> object() throws IOException {
+    Map<String, Field> readObject() throws IOException {
         text.expect('{', "at the start of an operation");
         Map<String, Field> fields = new LinkedHashMap<>();
-        boolean more = skip() != '}';
+        boolean more = skipWhitespace() != '}';
         while (more) {
-            skip();
+            skipWhitespace();
             int line = text.line();
             int column = text.column();
-            String name = text.quoted();
-            skip();
+            String name = text.readQuotedString();
+            skipWhitespace();
             text.expect(':', "after the name of a field");
-            skip();
+            skipWhitespace();
             int valueLine = text.line();
             int valueColumn = text.column();
-            if (fields.put(name, new Field(value(), line, column, valueLine, valueColumn)) != null) {
+            if (fields.put(name, new Field(readValue(), line, column, valueLine, valueColumn)) != null) {
                 throw new HistoryFormatException(line, column, "the field '" + name + "' occurs twice");
             }
-            more = skip() == ',';
+            more = skipWhitespace() == ',';
             if (more) {
                 text.next();
             }
@@ -69,27 +69,27 @@ final class JsonReader {
         return fields;
     }
 
-    private Object value() throws IOException {
-        if (++depth > DEPTH_MAX) {
-            throw text.error("values in values, more than " + DEPTH_MAX + " deep");
+    private Object readValue() throws IOException {
+        if (++depth > MAX_DEPTH) {
+            throw text.error("values in values, more than " + MAX_DEPTH + " deep");
         }
-        Object value = switch (skip()) {
-            case '"' -> text.quoted();
-            case '{' -> object();
-            case '[' -> array();
-            default -> word();
+        Object value = switch (skipWhitespace()) {
+            case '"' -> text.readQuotedString();
+            case '{' -> readObject();
+            case '[' -> readArray();
+            default -> readLiteral();
         };
         depth--;
         return value;
     }
 
-    private List<Object> array() throws IOException {
+    private List<Object> readArray() throws IOException {
         text.next();
         List<Object> items = new ArrayList<>();
-        boolean more = skip() != ']';
+        boolean more = skipWhitespace() != ']';
         while (more) {
-            items.add(value());
-            more = skip() == ',';
+            items.add(readValue());
+            more = skipWhitespace() == ',';
             if (more) {
                 text.next();
             }
@@ -98,28 +98,29 @@ final class JsonReader {
         return items;
     }
 
-    private Object word() throws IOException {
+    private Object readLiteral() throws IOException {
         int line = text.line();
         int column = text.column();
-        String word = text.name(ENDS);
-        if (word.equals("true") || word.equals("false")) {
-            return Boolean.valueOf(word);
+        String token = text.readToken(DELIMITERS);
+        if (token.equals("true") || token.equals("false")) {
+            return Boolean.valueOf(token);
         }
-        if (word.equals("null")) {
+        if (token.equals("null")) {
             return null;
         }
         try {
-            return Long.valueOf(word);
+            return Long.valueOf(token);
         } catch (NumberFormatException e) {
-            if (NUMBER.matcher(word).matches()) {
-                return new Edn.Word(word);
+            if (NUMBER.matcher(token).matches()) {
+                return new EdnParser.Symbol(token);
             }
-            throw unexpected(line, column, word.isEmpty() ? SourceReader.shown(text.peek()) : "'" + word + "'");
+            throw unexpectedValueError(
+                    line, column, token.isEmpty() ? SourceReader.describeChar(text.peek()) : "'" + token + "'");
         }
     }
 
-    static HistoryFormatException unexpected(int line, int column, String shown) {
+    static HistoryFormatException unexpectedValueError(int line, int column, String found) {
         return new HistoryFormatException(
-                line, column, "expected a string, an integer, true, false or null, not " + shown);
+                line, column, "expected a string, an integer, true, false or null, not " + found);
     }
 }

@@ -41,61 +41,62 @@ public final class Linearizability {
      * and {@code OK} in all other cases.
      */
     public static Verdict check(History history, Budget budget, MinimumLoad load) {
-        Tally tally = new Tally(history);
-        Map<String, List<Operation>> keys = history.byKey();
-        keys.forEach((key, operations) -> tally.add(operations, decide(key, operations, budget, tally)));
-        Verdict verdict = tally.verdict;
+        VerdictAccumulator accumulator = new VerdictAccumulator(history);
+        Map<String, List<Operation>> keys = history.partitionByKey();
+        keys.forEach((key, operations) -> accumulator.add(operations, checkKey(key, operations, budget, accumulator)));
+        Verdict verdict = accumulator.verdict;
         if (verdict.kind() == Verdict.Kind.VIOLATED) {
-            verdict = Shrink.shrink(verdict, keys.get(verdict.key()), budget);
+            verdict = CounterexampleShrinker.shrink(verdict, keys.get(verdict.key()), budget);
         } else if (verdict.kind() == Verdict.Kind.OK) {
             verdict = load.missing(history)
-                    .map(missing -> Verdict.unknown(null, missing))
+                    .map(shortfall -> Verdict.unknown(null, shortfall))
                     .orElse(verdict);
         }
-        return verdict.with(tally.counts());
+        return verdict.withCounts(accumulator.counts());
     }
 
     /** Returns whether the history has a linearizability violation, without shrinking it to a counterexample. */
     static boolean isViolated(History history, Budget budget) {
-        return history.byKey().entrySet().stream()
-                .anyMatch(key -> decide(key.getKey(), key.getValue(), budget).kind() == Verdict.Kind.VIOLATED);
+        return history.partitionByKey().entrySet().stream()
+                .anyMatch(key -> checkKey(key.getKey(), key.getValue(), budget).kind() == Verdict.Kind.VIOLATED);
     }
 
     /** Checks the operations of one key with the cheapest algorithm that is conclusive. */
-    static Verdict decide(String key, List<Operation> operations, Budget budget) {
-        return decide(key, operations, budget, new Tally(new History(operations)));
+    static Verdict checkKey(String key, List<Operation> operations, Budget budget) {
+        return checkKey(key, operations, budget, new VerdictAccumulator(new History(operations)));
     }
 
-    private static Verdict decide(String key, List<Operation> operations, Budget budget, Tally tally) {
-        if (LogOrderChecker.explains(operations)) {
-            tally.byWitness++;
+    private static Verdict checkKey(
+            String key, List<Operation> operations, Budget budget, VerdictAccumulator accumulator) {
+        if (LogOrderChecker.isValidLinearization(operations)) {
+            accumulator.byLogOrder++;
             return Verdict.OK;
         }
-        Verdict quick = VersionOrderChecker.check(key, operations);
-        if (quick != null) {
-            tally.byVersions++;
-            return quick;
+        Verdict versionVerdict = VersionOrderChecker.check(key, operations);
+        if (versionVerdict != null) {
+            accumulator.byVersions++;
+            return versionVerdict;
         }
-        tally.bySearch++;
-        return search(key, operations, budget);
+        accumulator.bySearch++;
+        return checkBySearch(key, operations, budget);
     }
 
     /**
      * Checks one key by search. It first looks for responses that are impossible in any order, then searches for a
      * linearization without the unobserved indeterminate writes, and includes those writes only if that fails.
      */
-    static Verdict search(String key, List<Operation> operations, Budget budget) {
-        List<Operation> cut = ObservedWrites.cut(operations);
-        Verdict impossible = StaleValueChecker.check(key, cut);
-        if (impossible != null) {
-            return impossible;
+    static Verdict checkBySearch(String key, List<Operation> operations, Budget budget) {
+        List<Operation> bounded = ObservedWrites.inferEndTimes(operations);
+        Verdict violation = StaleValueChecker.check(key, bounded);
+        if (violation != null) {
+            return violation;
         }
-        List<Operation> seen = withoutUnseen(cut);
-        Verdict verdict = new Search(key, seen, budget).run(Register.INITIAL);
-        if (verdict.kind() == Verdict.Kind.OK || seen.size() == cut.size()) {
+        List<Operation> observed = dropUnobservedWrites(bounded);
+        Verdict verdict = new LinearizationSearch(key, observed, budget).run(Register.INITIAL);
+        if (verdict.kind() == Verdict.Kind.OK || observed.size() == bounded.size()) {
             return verdict;
         }
-        return new Search(key, cut, budget).run(Register.INITIAL);
+        return new LinearizationSearch(key, bounded, budget).run(Register.INITIAL);
     }
 
     /**
@@ -103,18 +104,18 @@ public final class Linearizability {
      * dropped halves the search space. A linearization without them is also valid for the full history. The converse
      * does not hold, because a version or a missing key can reveal such a write.
      */
-    private static List<Operation> withoutUnseen(List<Operation> operations) {
-        List<Operation> seen = new ArrayList<>();
+    private static List<Operation> dropUnobservedWrites(List<Operation> operations) {
+        List<Operation> observed = new ArrayList<>();
         for (Operation op : operations) {
-            boolean droppable = !op.ends() && op.argument() != null;
-            if (!droppable || isSeen(op, operations)) {
-                seen.add(op);
+            boolean droppable = !op.hasEndTime() && op.argument() != null;
+            if (!droppable || isObserved(op, operations)) {
+                observed.add(op);
             }
         }
-        return seen;
+        return observed;
     }
 
-    private static boolean isSeen(Operation write, List<Operation> operations) {
+    private static boolean isObserved(Operation write, List<Operation> operations) {
         for (Operation op : operations) {
             if (op.value() != null && op.value().contains(write.argument())) {
                 return true;
@@ -124,33 +125,33 @@ public final class Linearizability {
     }
 
     /** Accumulates the per-key verdicts into an overall verdict and statistics. */
-    private static final class Tally {
+    private static final class VerdictAccumulator {
         private final History history;
         private Verdict verdict = Verdict.OK;
-        private int smallest;
+        private int smallestViolationSize;
         private int keys;
-        private int byWitness;
+        private int byLogOrder;
         private int byVersions;
         private int bySearch;
         private int violated;
         private int undecided;
 
-        Tally(History history) {
+        VerdictAccumulator(History history) {
             this.history = history;
         }
 
-        void add(List<Operation> operations, Verdict one) {
+        void add(List<Operation> operations, Verdict keyVerdict) {
             keys++;
-            if (one.kind() == Verdict.Kind.VIOLATED) {
+            if (keyVerdict.kind() == Verdict.Kind.VIOLATED) {
                 violated++;
-                if (violated == 1 || operations.size() < smallest) {
-                    smallest = operations.size();
-                    verdict = one;
+                if (violated == 1 || operations.size() < smallestViolationSize) {
+                    smallestViolationSize = operations.size();
+                    verdict = keyVerdict;
                 }
-            } else if (one.kind() == Verdict.Kind.UNKNOWN) {
+            } else if (keyVerdict.kind() == Verdict.Kind.UNKNOWN) {
                 undecided++;
                 if (verdict.kind() == Verdict.Kind.OK) {
-                    verdict = one;
+                    verdict = keyVerdict;
                 }
             }
         }
@@ -160,7 +161,7 @@ public final class Linearizability {
             long unknown = all.stream()
                     .filter(operation -> operation.outcome() == Operation.Outcome.UNKNOWN)
                     .count();
-            return new Verdict.Counts(keys, all.size(), unknown, byWitness, byVersions, bySearch, violated, undecided);
+            return new Verdict.Counts(keys, all.size(), unknown, byLogOrder, byVersions, bySearch, violated, undecided);
         }
     }
 }

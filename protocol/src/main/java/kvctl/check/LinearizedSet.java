@@ -9,8 +9,8 @@ import java.util.Arrays;
  * not on the length of the history.
  */
 final class LinearizedSet {
-    private final int optional;
-    private final int full;
+    private final int optionalWords;
+    private final int fullWords;
     private final long[] words;
     private final int hash;
 
@@ -20,58 +20,58 @@ final class LinearizedSet {
      * @param optionalWords the number of 64-bit words reserved for operations that may never be linearized; these
      *     operations have the lowest ids
      */
-    LinearizedSet(int optional) {
-        this(optional, 0, new long[optional]);
+    LinearizedSet(int optionalWords) {
+        this(optionalWords, 0, new long[optionalWords]);
     }
 
-    private LinearizedSet(int optional, int full, long[] words) {
-        this.optional = optional;
-        this.full = full;
+    private LinearizedSet(int optionalWords, int fullWords, long[] words) {
+        this.optionalWords = optionalWords;
+        this.fullWords = fullWords;
         this.words = words;
-        this.hash = 31 * full + Arrays.hashCode(words);
+        this.hash = 31 * fullWords + Arrays.hashCode(words);
     }
 
-    boolean has(int id) {
+    boolean contains(int id) {
         int word = id >>> 6;
-        if (word >= optional) {
-            if (word - optional < full) {
+        if (word >= optionalWords) {
+            if (word - optionalWords < fullWords) {
                 return true;
             }
-            word -= full;
+            word -= fullWords;
         }
         return word < words.length && (words[word] & 1L << id) != 0;
     }
 
     LinearizedSet with(int id) {
         int word = id >>> 6;
-        if (word >= optional) {
-            word -= full;
+        if (word >= optionalWords) {
+            word -= fullWords;
         }
         long[] copy = Arrays.copyOf(words, Math.max(words.length, word + 1));
         copy[word] |= 1L << id;
         int filled = 0;
-        while (optional + filled < copy.length && copy[optional + filled] == -1L) {
+        while (optionalWords + filled < copy.length && copy[optionalWords + filled] == -1L) {
             filled++;
         }
         if (filled == 0) {
-            return new LinearizedSet(optional, full, copy);
+            return new LinearizedSet(optionalWords, fullWords, copy);
         }
-        long[] rest = new long[copy.length - filled];
-        System.arraycopy(copy, 0, rest, 0, optional);
-        System.arraycopy(copy, optional + filled, rest, optional, rest.length - optional);
-        return new LinearizedSet(optional, full + filled, rest);
+        long[] compacted = new long[copy.length - filled];
+        System.arraycopy(copy, 0, compacted, 0, optionalWords);
+        System.arraycopy(copy, optionalWords + filled, compacted, optionalWords, compacted.length - optionalWords);
+        return new LinearizedSet(optionalWords, fullWords + filled, compacted);
     }
 
-    int bytes() {
+    int sizeBytes() {
         return words.length * Long.BYTES;
     }
 
     @Override
     public boolean equals(Object other) {
-        return other instanceof LinearizedSet taken
-                && full == taken.full
-                && hash == taken.hash
-                && Arrays.equals(words, taken.words);
+        return other instanceof LinearizedSet that
+                && fullWords == that.fullWords
+                && hash == that.hash
+                && Arrays.equals(words, that.words);
     }
 
     @Override

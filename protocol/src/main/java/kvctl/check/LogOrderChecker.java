@@ -15,8 +15,8 @@ final class LogOrderChecker {
      * Orders operations by log index, then writes before reads, then by invocation time. An index belongs to one write
      * (possibly a CAS or delete that changed nothing) and to all reads that saw it as the last applied entry.
      */
-    private static final Comparator<Operation> LOG = Comparator.comparingLong(Operation::index)
-            .thenComparing(Operation::write, Comparator.reverseOrder())
+    private static final Comparator<Operation> LOG_ORDER = Comparator.comparingLong(Operation::index)
+            .thenComparing(Operation::isWrite, Comparator.reverseOrder())
             .thenComparingLong(Operation::startNs);
 
     private LogOrderChecker() {}
@@ -25,21 +25,21 @@ final class LogOrderChecker {
      * Returns true if the Raft log order is a valid linearization of the key's operations, and false if it is not or if
      * the log order is unknown.
      */
-    static boolean explains(List<Operation> operations) {
+    static boolean isValidLinearization(List<Operation> operations) {
         List<Operation> order = new ArrayList<>(operations.size());
         for (Operation op : operations) {
-            if (!op.done()) {
+            if (!op.isDone()) {
                 continue; // An operation without a response need not have taken effect.
             }
-            boolean known = op.index() != Operation.NO_INDEX
+            boolean hasLogPosition = op.index() != Operation.NO_INDEX
                     && op.groupId() != Operation.NO_GROUP
                     && (order.isEmpty() || op.groupId() == order.get(0).groupId());
-            if (!known) {
+            if (!hasLogPosition) {
                 return false;
             }
             order.add(op);
         }
-        order.sort(LOG);
+        order.sort(LOG_ORDER);
         Register state = Register.INITIAL;
         long latestStartNs = Long.MIN_VALUE;
         for (Operation op : order) {

@@ -28,35 +28,35 @@ public record MinimumLoad(long readsMin, long writesMin, long troubledMin, List<
     public Optional<String> missing(History history) {
         long reads = 0;
         long writes = 0;
-        long troubled = 0;
+        long failedOrUnknown = 0;
         for (Operation operation : history.operations()) {
-            reads += operation.done() && !operation.write() ? 1 : 0;
-            writes += operation.done() && operation.effective() ? 1 : 0;
-            troubled += operation.done() ? 0 : 1;
+            reads += operation.isDone() && !operation.isWrite() ? 1 : 0;
+            writes += operation.isDone() && operation.effective() ? 1 : 0;
+            failedOrUnknown += operation.isDone() ? 0 : 1;
         }
         if (reads < readsMin) {
-            return tooFew(reads + " answered reads", readsMin);
+            return describeShortfall(reads + " answered reads", readsMin);
         }
         if (writes < writesMin) {
-            return tooFew(writes + " writes that took effect", writesMin);
+            return describeShortfall(writes + " writes that took effect", writesMin);
         }
-        if (troubled < troubledMin) {
-            return tooFew(troubled + " operations that failed or are unknown", troubledMin);
+        if (failedOrUnknown < troubledMin) {
+            return describeShortfall(failedOrUnknown + " operations that failed or are unknown", troubledMin);
         }
         for (Span span : faults) {
-            long called = history.operations().stream()
+            long invoked = history.operations().stream()
                     .filter(operation -> operation.startNs() >= span.fromNs() && operation.startNs() <= span.toNs())
                     .count();
-            if (called < perFaultMin) {
-                return tooFew(
-                        called + " operations during the fault from " + span.fromNs() + " to " + span.toNs() + " ns",
+            if (invoked < perFaultMin) {
+                return describeShortfall(
+                        invoked + " operations during the fault from " + span.fromNs() + " to " + span.toNs() + " ns",
                         perFaultMin);
             }
         }
         return Optional.empty();
     }
 
-    private static Optional<String> tooFew(String what, long least) {
-        return Optional.of("not enough load: " + what + ", but at least " + least + " are needed");
+    private static Optional<String> describeShortfall(String actual, long minimum) {
+        return Optional.of("not enough load: " + actual + ", but at least " + minimum + " are needed");
     }
 }

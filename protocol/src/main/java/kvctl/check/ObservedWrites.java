@@ -17,53 +17,54 @@ import java.util.Set;
  * preceding value.
  */
 final class ObservedWrites {
-    private final WriteIndex writers;
+    private final WriteIndex writeIndex;
 
     /** The writes that some read is known to have observed. */
-    private final Set<Call> seen = new HashSet<>();
+    private final Set<Call> observedWrites = new HashSet<>();
 
-    private final Map<Call, Long> ends = new LinkedHashMap<>();
+    private final Map<Call, Long> observedByNs = new LinkedHashMap<>();
 
     private ObservedWrites(List<Operation> operations) {
-        this.writers = new WriteIndex(operations);
+        this.writeIndex = new WriteIndex(operations);
     }
 
     /**
      * Returns the operations with an end time set on each write that has an unknown outcome but was observed by a read.
      */
-    static List<Operation> cut(List<Operation> operations) {
-        if (operations.stream().allMatch(Operation::done)) {
+    static List<Operation> inferEndTimes(List<Operation> operations) {
+        if (operations.stream().allMatch(Operation::isDone)) {
             return operations;
         }
         ObservedWrites observed = new ObservedWrites(operations);
         operations.stream()
-                .filter(op -> op.done() && op.value() != null)
+                .filter(op -> op.isDone() && op.value() != null)
                 .sorted(Comparator.comparingLong(Operation::endNs))
-                .forEach(observed::walk);
-        List<Operation> cut = new ArrayList<>(operations.size());
+                .forEach(observed::markWritesObservedBy);
+        List<Operation> result = new ArrayList<>(operations.size());
         for (Operation op : operations) {
-            Long endNs = op.done() ? null : observed.ends.get(op.call());
-            cut.add(endNs == null ? op : op.call().unknownUntil(endNs));
+            Long endNs = op.isDone() ? null : observed.observedByNs.get(op.call());
+            result.add(endNs == null ? op : op.call().unknownButObservedBy(endNs));
         }
-        return cut;
+        return result;
     }
 
     /**
      * Walks backward through the writes that produced the value of a read and marks them as observed. Stops at the
      * first write that is ambiguous or already marked.
      */
-    private void walk(Operation reader) {
+    private void markWritesObservedBy(Operation reader) {
         String value = reader.value();
-        Operation last = writers.only(value);
-        while (last != null && seen.add(last.call())) {
-            if (!last.done() && reader.endNs() >= last.startNs()) {
-                ends.put(last.call(), reader.endNs());
+        Operation lastWrite = writeIndex.findUniqueWriter(value);
+        while (lastWrite != null && observedWrites.add(lastWrite.call())) {
+            if (!lastWrite.isDone() && reader.endNs() >= lastWrite.startNs()) {
+                observedByNs.put(lastWrite.call(), reader.endNs());
             }
-            if (last.kind() != Operation.Kind.APPEND || last.argument().length() == value.length()) {
+            if (lastWrite.kind() != Operation.Kind.APPEND
+                    || lastWrite.argument().length() == value.length()) {
                 return;
             }
-            value = value.substring(0, value.length() - last.argument().length());
-            last = writers.only(value);
+            value = value.substring(0, value.length() - lastWrite.argument().length());
+            lastWrite = writeIndex.findUniqueWriter(value);
         }
     }
 }

@@ -89,11 +89,11 @@ public record Operation(
         return call.startNs();
     }
 
-    boolean done() {
+    boolean isDone() {
         return outcome == Outcome.DONE;
     }
 
-    boolean write() {
+    boolean isWrite() {
         return kind() != Kind.GET;
     }
 
@@ -101,7 +101,7 @@ public record Operation(
      * Returns whether the operation has an end time, by which it had finished. An operation without one may never have
      * taken effect.
      */
-    boolean ends() {
+    boolean hasEndTime() {
         return endNs != OPEN;
     }
 
@@ -113,7 +113,8 @@ public record Operation(
     /** Formats the operation for reports, for example {@code p3 append k "x" -> v7 [120..340]}. */
     @Override
     public String toString() {
-        StringBuilder out = new StringBuilder(process() == History.NOBODY ? "at first" : "p" + process());
+        StringBuilder out =
+                new StringBuilder(process() == History.INITIAL_STATE_PROCESS ? "at first" : "p" + process());
         out.append(' ').append(kind().name().toLowerCase(Locale.ROOT));
         out.append(' ').append(key());
         if (kind() == Kind.CAS) {
@@ -123,15 +124,15 @@ public record Operation(
             out.append(" \"").append(argument()).append('"');
         }
         out.append(" -> ");
-        String told = version == NOT_TOLD ? "" : "v" + version;
+        String versionText = version == NOT_TOLD ? "" : "v" + version;
         if (outcome != Outcome.DONE) {
             out.append(outcome == Outcome.FAILED ? "failed" : "unknown");
         } else if (kind() == Kind.GET) {
-            out.append(value == null ? "none" : ("\"" + value + "\" " + told).strip());
+            out.append(value == null ? "none" : ("\"" + value + "\" " + versionText).strip());
         } else if (effective) {
-            out.append(told.isEmpty() ? "done" : told);
+            out.append(versionText.isEmpty() ? "done" : versionText);
         } else {
-            out.append(told.isEmpty() ? "not done" : "not done, " + told);
+            out.append(versionText.isEmpty() ? "not done" : "not done, " + versionText);
         }
         return out + " [" + startNs() + ".." + (endNs == OPEN ? "" : endNs) + "]";
     }

@@ -24,9 +24,9 @@ public final class Recorder {
     private final List<Operation> operations = new ArrayList<>();
 
     /** The invocations that are still waiting for a response, keyed by a unique id. */
-    private final Map<Long, Call> underWay = new LinkedHashMap<>();
+    private final Map<Long, Call> inFlight = new LinkedHashMap<>();
 
-    private long calls;
+    private long lastInvocationId;
 
     /**
      * Creates a recorder with an empty history.
@@ -38,36 +38,40 @@ public final class Recorder {
     }
 
     public CompletableFuture<Result> get(KvClient client, int process, byte[] key) {
-        Begun begun = begin(Call.get(process, text(key), clockNs.getAsLong()));
-        return record(begun, client.getAsync(key));
+        PendingInvocation invocation = recordInvocation(Call.get(process, toLatin1String(key), clockNs.getAsLong()));
+        return recordWhenComplete(invocation, client.getAsync(key));
     }
 
     public CompletableFuture<Result> put(KvClient client, int process, byte[] key, byte[] value) {
-        Begun begun = begin(Call.put(process, text(key), text(value), clockNs.getAsLong()));
-        return record(begun, client.putAsync(key, value));
+        PendingInvocation invocation =
+                recordInvocation(Call.put(process, toLatin1String(key), toLatin1String(value), clockNs.getAsLong()));
+        return recordWhenComplete(invocation, client.putAsync(key, value));
     }
 
     public CompletableFuture<Result> append(KvClient client, int process, byte[] key, byte[] value) {
-        Begun begun = begin(Call.append(process, text(key), text(value), clockNs.getAsLong()));
-        return record(begun, client.appendAsync(key, value));
+        PendingInvocation invocation =
+                recordInvocation(Call.append(process, toLatin1String(key), toLatin1String(value), clockNs.getAsLong()));
+        return recordWhenComplete(invocation, client.appendAsync(key, value));
     }
 
     public CompletableFuture<Result> delete(KvClient client, int process, byte[] key) {
-        Begun begun = begin(Call.delete(process, text(key), clockNs.getAsLong()));
-        return record(begun, client.deleteAsync(key));
+        PendingInvocation invocation = recordInvocation(Call.delete(process, toLatin1String(key), clockNs.getAsLong()));
+        return recordWhenComplete(invocation, client.deleteAsync(key));
     }
 
     public CompletableFuture<Result> cas(KvClient client, int process, byte[] key, long expected, byte[] value) {
-        Begun begun = begin(Call.cas(process, text(key), expected, text(value), clockNs.getAsLong()));
-        return record(begun, client.casAsync(key, expected, value));
+        PendingInvocation invocation = recordInvocation(
+                Call.cas(process, toLatin1String(key), expected, toLatin1String(value), clockNs.getAsLong()));
+        return recordWhenComplete(invocation, client.casAsync(key, expected, value));
     }
 
     /**
      * Sends and records a CAS that expects a value rather than a version, for clusters that run an external program.
      */
     public CompletableFuture<Result> casValue(KvClient client, int process, byte[] key, byte[] expected, byte[] value) {
-        Begun begun = begin(Call.casValue(process, text(key), text(expected), text(value), clockNs.getAsLong()));
-        return record(begun, Programs.cas(client, key, expected, value));
+        PendingInvocation invocation = recordInvocation(Call.casValue(
+                process, toLatin1String(key), toLatin1String(expected), toLatin1String(value), clockNs.getAsLong()));
+        return recordWhenComplete(invocation, Programs.cas(client, key, expected, value));
     }
 
     /**
@@ -76,50 +80,54 @@ public final class Recorder {
      */
     public synchronized History history() {
         List<Operation> all = new ArrayList<>(operations);
-        underWay.values().forEach(call -> all.add(call.unknown()));
+        inFlight.values().forEach(call -> all.add(call.unknown()));
         return new History(List.copyOf(all));
     }
 
-    private record Begun(long number, Call call) {}
+    private record PendingInvocation(long id, Call call) {}
 
-    private synchronized Begun begin(Call call) {
-        underWay.put(++calls, call);
-        return new Begun(calls, call);
+    private synchronized PendingInvocation recordInvocation(Call call) {
+        inFlight.put(++lastInvocationId, call);
+        return new PendingInvocation(lastInvocationId, call);
     }
 
-    private synchronized void end(Begun begun, Operation operation) {
-        underWay.remove(begun.number());
+    private synchronized void recordCompletion(PendingInvocation invocation, Operation operation) {
+        inFlight.remove(invocation.id());
         operations.add(operation);
     }
 
-    private CompletableFuture<Result> record(Begun begun, CompletableFuture<Result> future) {
+    private CompletableFuture<Result> recordWhenComplete(
+            PendingInvocation invocation, CompletableFuture<Result> future) {
         return future.handle((result, thrown) -> {
             long endNs = clockNs.getAsLong();
             if (thrown == null) {
-                end(begun, answered(begun.call(), result, endNs));
+                recordCompletion(invocation, toOperation(invocation.call(), result, endNs));
                 return result;
             }
             KvException failure = KvClient.failure(thrown);
             boolean unknown = failure.outcome() == KvException.Outcome.UNKNOWN;
-            end(begun, unknown ? begun.call().unknown() : begun.call().failed(endNs));
+            recordCompletion(
+                    invocation,
+                    unknown ? invocation.call().unknown() : invocation.call().failed(endNs));
             throw new CompletionException(failure);
         });
     }
 
-    private static Operation answered(Call call, Result result, long endNs) {
+    private static Operation toOperation(Call call, Result result, long endNs) {
         if (result.mayBeLost()) {
             return call.unknown(); // A write that may still be lost can take effect at any later time, or never.
         }
         // External programs have no versions; they report only whether the key exists.
-        boolean isTold = result.done() ? result.version() != 0 : result.version() == 0 || call.expectedValue() == null;
-        long version = isTold ? result.version() : Operation.NOT_TOLD;
+        boolean hasVersion =
+                result.done() ? result.version() != 0 : result.version() == 0 || call.expectedValue() == null;
+        long version = hasVersion ? result.version() : Operation.NOT_TOLD;
         Operation operation = call.kind() == Operation.Kind.GET
-                ? call.read(endNs, result.value() == null ? null : text(result.value()), version)
+                ? call.read(endNs, result.value() == null ? null : toLatin1String(result.value()), version)
                 : result.done() ? call.written(endNs, version) : call.unchanged(endNs, version);
         return operation.at(result.groupId(), result.index());
     }
 
-    private static String text(byte[] bytes) {
+    private static String toLatin1String(byte[] bytes) {
         return new String(bytes, StandardCharsets.ISO_8859_1);
     }
 }

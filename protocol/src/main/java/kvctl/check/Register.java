@@ -12,21 +12,21 @@ import java.util.List;
  *     it
  * @param exact false after a write whose version was not reported
  */
-record Register(Known known, String value, long version, boolean exact) {
-    static final Register INITIAL = new Register(Known.ALL, null, 0, true);
+record Register(ValueKnowledge known, String value, long version, boolean exact) {
+    static final Register INITIAL = new Register(ValueKnowledge.ALL, null, 0, true);
 
     /**
      * The unconstrained register state, used at the start of a window of operations whose preceding state is unknown.
      * Its version may be 0.
      */
-    static final Register ANYTHING = new Register(Known.NOTHING, null, -1, false);
+    static final Register UNCONSTRAINED = new Register(ValueKnowledge.NOTHING, null, -1, false);
 
     /** How much the model knows about the register's value. */
-    enum Known {
+    enum ValueKnowledge {
         /** The entire value is known. */
         ALL,
         /** The key is known to exist, but only a suffix of its value is known. */
-        END,
+        SUFFIX,
         /** Nothing is known, not even whether the key exists. */
         NOTHING
     }
@@ -37,99 +37,107 @@ record Register(Known known, String value, long version, boolean exact) {
      */
     List<Register> step(Operation op) {
         return switch (op.kind()) {
-            case GET -> read(op);
-            case PUT -> written(Known.ALL, op.argument(), op);
-            case APPEND -> append(op);
-            case DELETE -> delete(op);
-            case CAS -> op.done() ? cas(op) : unknownCas(op);
+            case GET -> applyRead(op);
+            case PUT -> applyWrite(ValueKnowledge.ALL, op.argument(), op);
+            case APPEND -> applyAppend(op);
+            case DELETE -> applyDelete(op);
+            case CAS -> op.isDone() ? applyCas(op) : applyIndeterminateCas(op);
         };
     }
 
-    private List<Register> read(Operation op) {
+    private List<Register> applyRead(Operation op) {
         if (op.value() == null) {
-            return op.version() <= 0 ? missing() : List.of();
+            return op.version() <= 0 ? assumeMissing() : List.of();
         }
-        return having(op.value(), op.version());
+        return assumeValue(op.value(), op.version());
     }
 
-    private List<Register> append(Operation op) {
-        if (known == Known.NOTHING) {
-            return written(Known.END, op.argument(), op);
+    private List<Register> applyAppend(Operation op) {
+        if (known == ValueKnowledge.NOTHING) {
+            return applyWrite(ValueKnowledge.SUFFIX, op.argument(), op);
         }
-        return written(known, value == null ? op.argument() : value + op.argument(), op);
+        return applyWrite(known, value == null ? op.argument() : value + op.argument(), op);
     }
 
-    private List<Register> delete(Operation op) {
-        if (!op.done()) {
-            List<Register> nothingDone = missing();
-            return nothingDone.isEmpty() ? written(Known.ALL, null, op) : nothingDone;
+    private List<Register> applyDelete(Operation op) {
+        if (!op.isDone()) {
+            List<Register> ifMissing = assumeMissing();
+            return ifMissing.isEmpty() ? applyWrite(ValueKnowledge.ALL, null, op) : ifMissing;
         }
         if (op.effective()) {
-            return surelyMissing() ? List.of() : written(Known.ALL, null, op);
+            return isDefinitelyMissing() ? List.of() : applyWrite(ValueKnowledge.ALL, null, op);
         }
-        return op.version() <= 0 ? missing() : List.of();
+        return op.version() <= 0 ? assumeMissing() : List.of();
     }
 
-    private List<Register> cas(Operation op) {
+    private List<Register> applyCas(Operation op) {
         if (op.effective()) {
-            return expected(op).isEmpty() ? List.of() : expected(op).get(0).written(Known.ALL, op.argument(), op);
+            return assumeCasMatches(op).isEmpty()
+                    ? List.of()
+                    : assumeCasMatches(op).get(0).applyWrite(ValueKnowledge.ALL, op.argument(), op);
         }
         if (op.version() == 0) {
-            return op.expectsValue() || op.call().expectedVersion() != 0 ? missing() : List.of();
+            return op.expectsValue() || op.call().expectedVersion() != 0 ? assumeMissing() : List.of();
         }
-        if (surelyExpected(op)
+        if (casDefinitelyMatches(op)
                 || !op.expectsValue() && op.version() == op.call().expectedVersion()) {
             return List.of();
         }
-        return op.version() == Operation.NOT_TOLD ? List.of(this) : existing(op.version());
+        return op.version() == Operation.NOT_TOLD ? List.of(this) : assumeExists(op.version());
     }
 
-    private List<Register> unknownCas(Operation op) {
+    private List<Register> applyIndeterminateCas(Operation op) {
         // An indeterminate CAS that changed nothing can simply be left out of the linearization.
-        List<Register> matching = expected(op);
-        return matching.isEmpty() ? List.of() : matching.get(0).written(Known.ALL, op.argument(), op);
+        List<Register> matching = assumeCasMatches(op);
+        return matching.isEmpty() ? List.of() : matching.get(0).applyWrite(ValueKnowledge.ALL, op.argument(), op);
     }
 
     /**
      * Returns this state, refined by the assumption that the condition of a CAS holds, or an empty list if it cannot
      * hold.
      */
-    private List<Register> expected(Operation op) {
+    private List<Register> assumeCasMatches(Operation op) {
         if (op.expectsValue()) {
-            return having(op.call().expectedValue(), Operation.NOT_TOLD);
+            return assumeValue(op.call().expectedValue(), Operation.NOT_TOLD);
         }
         long version = op.call().expectedVersion();
-        return version == 0 ? missing() : existing(version);
+        return version == 0 ? assumeMissing() : assumeExists(version);
     }
 
-    private boolean surelyExpected(Operation op) {
-        return !expected(op).isEmpty() && known == Known.ALL && (op.expectsValue() || value == null || exact);
+    private boolean casDefinitelyMatches(Operation op) {
+        return !assumeCasMatches(op).isEmpty()
+                && known == ValueKnowledge.ALL
+                && (op.expectsValue() || value == null || exact);
     }
 
-    private boolean surelyMissing() {
-        return known == Known.ALL && value == null;
+    private boolean isDefinitelyMissing() {
+        return known == ValueKnowledge.ALL && value == null;
     }
 
     /**
      * Returns this state, refined by the assumption that the key does not exist, or an empty list if the key must
      * exist.
      */
-    private List<Register> missing() {
-        if (known == Known.NOTHING) {
-            return List.of(new Register(Known.ALL, null, version, exact));
+    private List<Register> assumeMissing() {
+        if (known == ValueKnowledge.NOTHING) {
+            return List.of(new Register(ValueKnowledge.ALL, null, version, exact));
         }
-        return surelyMissing() ? List.of(this) : List.of();
+        return isDefinitelyMissing() ? List.of(this) : List.of();
     }
 
     /**
      * Returns this state, refined by the assumption that the key has the given value and version, or an empty list if
      * that is impossible.
      */
-    private List<Register> having(String seen, long told) {
+    private List<Register> assumeValue(String observedValue, long reportedVersion) {
         return switch (known) {
-            case ALL -> seen.equals(value) ? at(told) : List.of();
-            case END -> seen.endsWith(value) ? new Register(Known.ALL, seen, version, exact).at(told) : List.of();
-            case NOTHING -> new Register(Known.ALL, seen, version, exact).at(told);
+            case ALL -> observedValue.equals(value) ? assumeVersion(reportedVersion) : List.of();
+            case SUFFIX ->
+                observedValue.endsWith(value)
+                        ? new Register(ValueKnowledge.ALL, observedValue, version, exact).assumeVersion(reportedVersion)
+                        : List.of();
+            case NOTHING ->
+                new Register(ValueKnowledge.ALL, observedValue, version, exact).assumeVersion(reportedVersion);
         };
     }
 
@@ -137,32 +145,32 @@ record Register(Known known, String value, long version, boolean exact) {
      * Returns this state, refined by the assumption that the key exists with the given version, or an empty list if
      * that is impossible.
      */
-    private List<Register> existing(long told) {
-        if (known == Known.NOTHING) {
-            return new Register(Known.END, "", version, exact).at(told);
+    private List<Register> assumeExists(long reportedVersion) {
+        if (known == ValueKnowledge.NOTHING) {
+            return new Register(ValueKnowledge.SUFFIX, "", version, exact).assumeVersion(reportedVersion);
         }
-        return value == null ? List.of() : at(told);
+        return value == null ? List.of() : assumeVersion(reportedVersion);
     }
 
     /**
      * Returns this state, refined by the assumption that the key has the reported version, or an empty list if that is
      * impossible.
      */
-    private List<Register> at(long told) {
-        if (told == Operation.NOT_TOLD) {
+    private List<Register> assumeVersion(long reportedVersion) {
+        if (reportedVersion == Operation.NOT_TOLD) {
             return List.of(this);
         }
         if (exact) {
-            return told == version ? List.of(this) : List.of();
+            return reportedVersion == version ? List.of(this) : List.of();
         }
-        return told > version ? List.of(new Register(known, value, told, true)) : List.of();
+        return reportedVersion > version ? List.of(new Register(known, value, reportedVersion, true)) : List.of();
     }
 
-    private List<Register> written(Known newKnown, String newValue, Operation op) {
-        long atLeast = exact ? version : version + 1;
-        if (!op.done() || op.version() == Operation.NOT_TOLD) {
-            return List.of(new Register(newKnown, newValue, atLeast, false));
+    private List<Register> applyWrite(ValueKnowledge newKnown, String newValue, Operation op) {
+        long lowerBound = exact ? version : version + 1;
+        if (!op.isDone() || op.version() == Operation.NOT_TOLD) {
+            return List.of(new Register(newKnown, newValue, lowerBound, false));
         }
-        return op.version() > atLeast ? List.of(new Register(newKnown, newValue, op.version(), true)) : List.of();
+        return op.version() > lowerBound ? List.of(new Register(newKnown, newValue, op.version(), true)) : List.of();
     }
 }

@@ -10,19 +10,19 @@ import kvctl.text.Confusables;
  * helpers that the history parsers share.
  */
 final class SourceReader {
-    static final int END = -1;
+    static final int EOF = -1;
 
     /** The Unicode replacement character, which decoders substitute for malformed input. */
-    private static final char UNREADABLE = '\ufffd';
+    private static final char REPLACEMENT_CHAR = '\ufffd';
 
-    private static final int NAME_CHARS_MAX = 1000;
+    private static final int MAX_TOKEN_CHARS = 1000;
 
     private final Reader reader;
     private final int source;
     private final char[] buffer = new char[8192];
-    private boolean begun;
-    private int from;
-    private int to;
+    private boolean started;
+    private int position;
+    private int limit;
     private int line = 1;
     private int column = 1;
 
@@ -45,8 +45,8 @@ final class SourceReader {
     }
 
     /** Returns whether reading from the underlying input has started. */
-    boolean isBegun() {
-        return begun;
+    boolean hasStarted() {
+        return started;
     }
 
     int line() {
@@ -62,33 +62,33 @@ final class SourceReader {
     }
 
     /**
-     * Returns the character {@code ahead} positions after the current one without consuming it, or {@link #END} at the
+     * Returns the character {@code ahead} positions after the current one without consuming it, or {@link #EOF} at the
      * end of the input. The lookahead must be less than half the buffer size.
      */
     int peek(int ahead) throws IOException {
-        while (from + ahead >= to) {
-            if (from > 0) {
-                System.arraycopy(buffer, from, buffer, 0, to - from);
-                to -= from;
-                from = 0;
+        while (position + ahead >= limit) {
+            if (position > 0) {
+                System.arraycopy(buffer, position, buffer, 0, limit - position);
+                limit -= position;
+                position = 0;
             }
-            begun = true;
-            int count = reader.read(buffer, to, buffer.length - to);
+            started = true;
+            int count = reader.read(buffer, limit, buffer.length - limit);
             if (count <= 0) {
-                return END;
+                return EOF;
             }
-            to += count;
+            limit += count;
         }
-        return buffer[from + ahead];
+        return buffer[position + ahead];
     }
 
     int next() throws IOException {
         int c = peek(0);
-        if (c == UNREADABLE) {
+        if (c == REPLACEMENT_CHAR) {
             throw error("this character is not UTF-8: save the text as UTF-8");
         }
-        if (c != END) {
-            from++;
+        if (c != EOF) {
+            position++;
             column++;
             if (c == '\n') {
                 line++;
@@ -99,12 +99,12 @@ final class SourceReader {
     }
 
     /** Consumes the expected character, or throws a {@link HistoryFormatException} if another character is next. */
-    void expect(char wanted, String where) throws IOException {
-        if (peek() != wanted) {
-            if (Confusables.typed(peek()) != null) {
-                throw error(Confusables.advice(peek()));
+    void expect(char expected, String context) throws IOException {
+        if (peek() != expected) {
+            if (Confusables.asciiReplacement(peek()) != null) {
+                throw error(Confusables.formatAdvice(peek()));
             }
-            throw error("expected '" + wanted + "' " + where + ", not " + shown(peek()));
+            throw error("expected '" + expected + "' " + context + ", not " + describeChar(peek()));
         }
         next();
     }
@@ -113,20 +113,20 @@ final class SourceReader {
      * Consumes and returns the rest of the line. Both CR and LF terminate a line, and the terminator is consumed but
      * not returned.
      */
-    String line(int charsMax) throws IOException {
+    String readLine(int maxChars) throws IOException {
         StringBuilder rest = new StringBuilder();
-        while (peek() != END) {
-            int end = from;
-            while (end < to && buffer[end] != '\n' && buffer[end] != '\r' && buffer[end] != UNREADABLE) {
+        while (peek() != EOF) {
+            int end = position;
+            while (end < limit && buffer[end] != '\n' && buffer[end] != '\r' && buffer[end] != REPLACEMENT_CHAR) {
                 end++;
             }
-            rest.append(buffer, from, end - from);
-            column += end - from;
-            from = end;
-            if (rest.length() > charsMax) {
-                throw error("this line has more than " + charsMax + " characters");
+            rest.append(buffer, position, end - position);
+            column += end - position;
+            position = end;
+            if (rest.length() > maxChars) {
+                throw error("this line has more than " + maxChars + " characters");
             }
-            if (end < to) {
+            if (end < limit) {
                 next();
                 break;
             }
@@ -137,13 +137,13 @@ final class SourceReader {
     /**
      * Returns whether the reader is at the start of a Markdown code fence (a line that starts with three backticks).
      */
-    boolean isAtFence() throws IOException {
+    boolean isAtCodeFence() throws IOException {
         return column == 1 && peek() == '`' && peek(1) == '`' && peek(2) == '`';
     }
 
     /** Skips to the end of the current line. */
     void skipLine() throws IOException {
-        while (peek() != '\n' && peek() != END) {
+        while (peek() != '\n' && peek() != EOF) {
             next();
         }
     }
@@ -152,60 +152,63 @@ final class SourceReader {
      * Reads a name or number up to the next whitespace or delimiter. Invisible and look-alike characters are rejected,
      * because a verdict must not depend on characters that an editor or a copy and paste inserted.
      */
-    String name(String ends) throws IOException {
+    String readToken(String delimiters) throws IOException {
         int start = column;
-        StringBuilder name = new StringBuilder();
-        while (peek() != END && !Character.isWhitespace(peek()) && ends.indexOf(peek()) < 0) {
-            name.append((char) next());
-            if (name.length() > NAME_CHARS_MAX) {
-                throw error("this name or number has more than " + NAME_CHARS_MAX + " characters");
+        StringBuilder token = new StringBuilder();
+        while (peek() != EOF && !Character.isWhitespace(peek()) && delimiters.indexOf(peek()) < 0) {
+            token.append((char) next());
+            if (token.length() > MAX_TOKEN_CHARS) {
+                throw error("this name or number has more than " + MAX_TOKEN_CHARS + " characters");
             }
         }
-        int odd = Confusables.indexIn(name.toString());
-        if (odd >= 0) {
-            throw odd(line, start + odd, name.charAt(odd));
+        int confusableIndex = Confusables.indexOfConfusable(token.toString());
+        if (confusableIndex >= 0) {
+            throw confusableCharError(line, start + confusableIndex, token.charAt(confusableIndex));
         }
-        return name.toString();
+        return token.toString();
     }
 
-    static HistoryFormatException odd(int line, int column, int character) {
+    static HistoryFormatException confusableCharError(int line, int column, int character) {
         return new HistoryFormatException(
                 line,
                 column,
-                Confusables.advice(character) + ", or put the whole value between two \" if it is part of the value");
+                Confusables.formatAdvice(character)
+                        + ", or put the whole value between two \" if it is part of the value");
     }
 
     /** Reads a double-quoted string. EDN and JSON use the same escape sequences. */
-    String quoted() throws IOException {
+    String readQuotedString() throws IOException {
         int startLine = line;
         int startColumn = column;
         expect('"', "at the beginning of a string");
         StringBuilder string = new StringBuilder();
-        int missed = 0; // The first typographic quote, which looks like a closing quote but is not one.
-        int missedLine = 0;
-        int missedColumn = 0;
+        int smartQuote = 0; // The first typographic quote, which looks like a closing quote but is not one.
+        int smartQuoteLine = 0;
+        int smartQuoteColumn = 0;
         int c = next();
-        while (c != '"' && c != END) {
-            if (missed == 0 && "\"".equals(Confusables.typed(c))) {
-                missed = c;
-                missedLine = line;
-                missedColumn = column - 1;
+        while (c != '"' && c != EOF) {
+            if (smartQuote == 0 && "\"".equals(Confusables.asciiReplacement(c))) {
+                smartQuote = c;
+                smartQuoteLine = line;
+                smartQuoteColumn = column - 1;
             }
-            string.append(c == '\\' ? escaped() : (char) c);
+            string.append(c == '\\' ? readEscapeSequence() : (char) c);
             c = next();
         }
-        if (missed != 0 && (c == END || Character.isLetterOrDigit(peek()))) {
+        if (smartQuote != 0 && (c == EOF || Character.isLetterOrDigit(peek()))) {
             // The quote that closed this string was really the opening quote of the next one.
             throw new HistoryFormatException(
-                    missedLine, missedColumn, Confusables.named(missed) + " does not end a string: type \" instead");
+                    smartQuoteLine,
+                    smartQuoteColumn,
+                    Confusables.formatCodePoint(smartQuote) + " does not end a string: type \" instead");
         }
-        if (c == END) {
+        if (c == EOF) {
             throw new HistoryFormatException(startLine, startColumn, "the string is never closed");
         }
         return string.toString();
     }
 
-    private char escaped() throws IOException {
+    private char readEscapeSequence() throws IOException {
         int c = next();
         return switch (c) {
             case '"', '\\', '/' -> (char) c;
@@ -225,7 +228,7 @@ final class SourceReader {
                 }
                 yield (char) code;
             }
-            default -> throw error("\\" + (c == END ? "" : (char) c) + " has no meaning in a string");
+            default -> throw error("\\" + (c == EOF ? "" : (char) c) + " has no meaning in a string");
         };
     }
 
@@ -233,8 +236,8 @@ final class SourceReader {
         return new HistoryFormatException(line, column, message);
     }
 
-    static String shown(int c) {
-        return c == END ? "the end" : "'" + (char) c + "'";
+    static String describeChar(int c) {
+        return c == EOF ? "the end" : "'" + (char) c + "'";
     }
 
     /**

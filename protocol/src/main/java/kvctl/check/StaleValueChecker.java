@@ -19,21 +19,21 @@ import java.util.function.ToLongFunction;
  */
 final class StaleValueChecker {
     /** A placeholder for the value after an append, of which only the suffix is known. */
-    private static final Object LONGER = new Object();
+    private static final Object APPENDED_VALUE = new Object();
 
     /**
      * Records that an operation observed {@code value} at some point between {@code startNs} and {@code endNs}. A null
      * value means that the key did not exist.
      */
-    private record Sight(Operation by, String value, long startNs, long endNs) {
+    private record Observation(Operation observer, String value, long startNs, long endNs) {
         /** Returns the observation implied by an operation's response, or null if the response reveals no value. */
-        static Sight of(Operation op) {
-            boolean foundNone = op.kind() == Operation.Kind.DELETE && op.done() && !op.effective()
-                    || happened(op) && op.call().expectedVersion() == 0;
-            boolean found = op.kind() == Operation.Kind.GET || happened(op) && op.expectsValue();
+        static Observation of(Operation op) {
+            boolean foundNone = op.kind() == Operation.Kind.DELETE && op.isDone() && !op.effective()
+                    || definitelyTookEffect(op) && op.call().expectedVersion() == 0;
+            boolean found = op.kind() == Operation.Kind.GET || definitelyTookEffect(op) && op.expectsValue();
             String value =
                     op.kind() == Operation.Kind.GET ? op.value() : op.call().expectedValue();
-            return found || foundNone ? new Sight(op, value, op.startNs(), op.endNs()) : null;
+            return found || foundNone ? new Observation(op, value, op.startNs(), op.endNs()) : null;
         }
     }
 
@@ -45,54 +45,54 @@ final class StaleValueChecker {
      * @param other the most recently invoked one that shows a different value than {@code last}, or null if there is
      *     none
      */
-    private record Shown(Operation last, Object value, Operation other) {
-        Shown and(Operation op, Object shown) {
-            boolean same = last != null && shown != LONGER && Objects.equals(shown, value);
+    private record ValueSummary(Operation last, Object value, Operation other) {
+        ValueSummary with(Operation op, Object newValue) {
+            boolean same = last != null && newValue != APPENDED_VALUE && Objects.equals(newValue, value);
             if (last == null || op.startNs() > last.startNs()) {
-                return new Shown(op, shown, same ? other : last);
+                return new ValueSummary(op, newValue, same ? other : last);
             }
             boolean later = !same && (other == null || op.startNs() > other.startNs());
-            return later ? new Shown(last, value, op) : this;
+            return later ? new ValueSummary(last, value, op) : this;
         }
 
-        Operation lastBut(String seen) {
-            return Objects.equals(seen, value) ? other : last;
+        Operation latestWithValueOtherThan(String observedValue) {
+            return Objects.equals(observedValue, value) ? other : last;
         }
     }
 
     private final String key;
-    private final WriteIndex writers;
+    private final WriteIndex writeIndex;
 
     /**
      * The operations that definitely took place, sorted by end time. {@code summaries[i]} describes the first {@code i}
      * of them.
      */
-    private final List<Operation> over;
+    private final List<Operation> completed;
 
-    private final Shown[] shown;
+    private final ValueSummary[] summaries;
 
     /** The appends whose preceding value has already been checked. */
-    private final Set<Call> followed = new HashSet<>();
+    private final Set<Call> checkedAppends = new HashSet<>();
 
     private StaleValueChecker(String key, List<Operation> operations) {
         this.key = key;
         List<Operation> writes = new ArrayList<>(operations);
         // Model the initially missing key as a delete that precedes all operations.
-        Call nothing = Call.delete(History.NOBODY, key, Long.MIN_VALUE);
-        writes.add(nothing.written(Long.MIN_VALUE, Operation.NOT_TOLD));
-        this.writers = new WriteIndex(writes);
-        this.over = operations.stream()
-                .filter(op -> happened(op) || op.done() && op.kind() != Operation.Kind.CAS)
+        Call initialDelete = Call.delete(History.INITIAL_STATE_PROCESS, key, Long.MIN_VALUE);
+        writes.add(initialDelete.written(Long.MIN_VALUE, Operation.NOT_TOLD));
+        this.writeIndex = new WriteIndex(writes);
+        this.completed = operations.stream()
+                .filter(op -> definitelyTookEffect(op) || op.isDone() && op.kind() != Operation.Kind.CAS)
                 .sorted(Comparator.comparingLong(Operation::endNs))
                 .toList();
-        this.shown = new Shown[over.size() + 1];
-        shown[0] = new Shown(null, null, null);
-        for (int i = 0; i < over.size(); i++) {
-            Operation op = over.get(i);
-            Object left = op.kind() == Operation.Kind.APPEND
-                    ? LONGER
+        this.summaries = new ValueSummary[completed.size() + 1];
+        summaries[0] = new ValueSummary(null, null, null);
+        for (int i = 0; i < completed.size(); i++) {
+            Operation op = completed.get(i);
+            Object valueAfter = op.kind() == Operation.Kind.APPEND
+                    ? APPENDED_VALUE
                     : op.kind() == Operation.Kind.GET ? op.value() : op.argument();
-            shown[i + 1] = shown[i].and(op, left);
+            summaries[i + 1] = summaries[i].with(op, valueAfter);
         }
     }
 
@@ -102,10 +102,10 @@ final class StaleValueChecker {
      * @param operations the operations of one key, after {@link ObservedWrites} has inferred their end times
      */
     static Verdict check(String key, List<Operation> operations) {
-        StaleValueChecker check = new StaleValueChecker(key, operations);
+        StaleValueChecker checker = new StaleValueChecker(key, operations);
         for (Operation op : operations) {
-            Sight sight = Sight.of(op);
-            Verdict verdict = sight == null ? null : check.follow(sight);
+            Observation observation = Observation.of(op);
+            Verdict verdict = observation == null ? null : checker.checkObservation(observation);
             if (verdict != null) {
                 return verdict;
             }
@@ -113,32 +113,36 @@ final class StaleValueChecker {
         return null;
     }
 
-    private static boolean happened(Operation op) {
-        return op.effective() || !op.done() && op.ends();
+    private static boolean definitelyTookEffect(Operation op) {
+        return op.effective() || !op.isDone() && op.hasEndTime();
     }
 
     /**
      * Checks that some write can have produced an observed value. If the only candidate is an append, checks the value
      * before that append in the same way.
      */
-    private Verdict follow(Sight first) {
-        Sight sight = first;
+    private Verdict checkObservation(Observation first) {
+        Observation observation = first;
         while (true) {
-            List<Operation> last = lastOf(sight);
-            if (last.isEmpty()) {
-                return bad(sight);
+            List<Operation> candidates = findCandidateWrites(observation);
+            if (candidates.isEmpty()) {
+                return violation(observation);
             }
-            Operation append = last.get(0);
-            boolean isKnown = last.size() == 1 && append.kind() == Operation.Kind.APPEND;
-            if (!isKnown || !followed.add(append.call())) {
+            Operation append = candidates.get(0);
+            boolean isSingleAppend = candidates.size() == 1 && append.kind() == Operation.Kind.APPEND;
+            if (!isSingleAppend || !checkedAppends.add(append.call())) {
                 return null;
             }
-            String found = sight.value.substring(
-                    0, sight.value.length() - append.argument().length());
-            sight = new Sight(append, found, append.startNs(), Math.min(append.endNs(), sight.endNs));
-            if (found.isEmpty()) { // The append found either an empty value or a missing key.
-                Sight missing = new Sight(append, null, sight.startNs, sight.endNs);
-                return lastOf(sight).isEmpty() && lastOf(missing).isEmpty() ? bad(missing) : null;
+            String previousValue = observation.value.substring(
+                    0, observation.value.length() - append.argument().length());
+            observation = new Observation(
+                    append, previousValue, append.startNs(), Math.min(append.endNs(), observation.endNs));
+            if (previousValue.isEmpty()) { // The append found either an empty value or a missing key.
+                Observation missing = new Observation(append, null, observation.startNs, observation.endNs);
+                return findCandidateWrites(observation).isEmpty()
+                                && findCandidateWrites(missing).isEmpty()
+                        ? violation(missing)
+                        : null;
             }
         }
     }
@@ -147,13 +151,13 @@ final class StaleValueChecker {
      * Returns writes that can have produced an observed value. Stops after two, or at the first one that is not an
      * append.
      */
-    private List<Operation> lastOf(Sight sight) {
-        Operation between = between(sight);
+    private List<Operation> findCandidateWrites(Observation observation) {
+        Operation intervening = findInterveningOperation(observation);
         List<Operation> found = new ArrayList<>(2);
-        for (List<Operation> writes : writers.of(sight.value)) {
-            for (int i = count(writes, Operation::startNs, sight.endNs) - 1; i >= 0; i--) {
+        for (List<Operation> writes : writeIndex.findCandidates(observation.value)) {
+            for (int i = countUpTo(writes, Operation::startNs, observation.endNs) - 1; i >= 0; i--) {
                 Operation write = writes.get(i);
-                if (between == null || write.endNs() >= between.startNs()) {
+                if (intervening == null || write.endNs() >= intervening.startNs()) {
                     found.add(write);
                     if (found.size() == 2 || write.kind() != Operation.Kind.APPEND) {
                         return found;
@@ -168,21 +172,23 @@ final class StaleValueChecker {
      * Returns the most recently invoked operation that shows a different value and completed before the observation
      * started, or null.
      */
-    private Operation between(Sight sight) {
-        return shown[count(over, Operation::endNs, sight.startNs - 1)].lastBut(sight.value);
+    private Operation findInterveningOperation(Observation observation) {
+        return summaries[countUpTo(completed, Operation::endNs, observation.startNs - 1)].latestWithValueOtherThan(
+                observation.value);
     }
 
-    private Verdict bad(Sight sight) {
-        Operation between = between(sight);
-        List<Operation> told = between == null ? List.of(sight.by) : List.of(between, sight.by);
-        String reason = sight.value == null
+    private Verdict violation(Observation observation) {
+        Operation intervening = findInterveningOperation(observation);
+        List<Operation> counterexample =
+                intervening == null ? List.of(observation.observer) : List.of(intervening, observation.observer);
+        String reason = observation.value == null
                 ? "the key does not exist, but nobody deleted it"
                 : "no write can have left the value that was read";
-        return Verdict.violated(key, reason + ": " + sight.by, told);
+        return Verdict.violated(key, reason + ": " + observation.observer, counterexample);
     }
 
     /** Returns the number of operations in a sorted list whose time is at most {@code timeNs}. */
-    private static int count(List<Operation> sorted, ToLongFunction<Operation> timeOf, long timeNs) {
+    private static int countUpTo(List<Operation> sorted, ToLongFunction<Operation> timeOf, long timeNs) {
         int low = 0;
         int high = sorted.size();
         while (low < high) {

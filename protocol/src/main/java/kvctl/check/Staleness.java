@@ -31,7 +31,7 @@ public final class Staleness {
      * Whether a delete with an unknown outcome exists. It may have taken effect at any time, so a read of a missing key
      * proves nothing.
      */
-    private boolean mayVanish;
+    private boolean hasIndeterminateDelete;
 
     private Staleness(String key, long maxAgeNs) {
         this.key = key;
@@ -45,33 +45,33 @@ public final class Staleness {
      * @param budget the budget for checking the writes; see {@link Linearizability#check(History, Budget, MinimumLoad)}
      */
     public static Verdict check(History history, long maxAgeMs, Budget budget, MinimumLoad load) {
-        Verdict found = Verdict.OK;
+        Verdict verdict = Verdict.OK;
         int violated = 0;
         int undecided = 0;
-        Map<String, List<Operation>> keys = history.byKey();
+        Map<String, List<Operation>> keys = history.partitionByKey();
         for (Map.Entry<String, List<Operation>> each : keys.entrySet()) {
-            Verdict one = new Staleness(each.getKey(), maxAgeMs * 1_000_000)
-                    .check(each.getValue())
-                    .ofStaleReads();
-            violated += one.kind() == Verdict.Kind.VIOLATED ? 1 : 0;
-            undecided += one.kind() == Verdict.Kind.UNKNOWN ? 1 : 0;
-            boolean first = found.kind() == Verdict.Kind.OK
-                    || found.kind() == Verdict.Kind.UNKNOWN && one.kind() == Verdict.Kind.VIOLATED;
-            found = first ? one : found;
+            Verdict keyVerdict = new Staleness(each.getKey(), maxAgeMs * 1_000_000)
+                    .checkKey(each.getValue())
+                    .asStaleReadVerdict();
+            violated += keyVerdict.kind() == Verdict.Kind.VIOLATED ? 1 : 0;
+            undecided += keyVerdict.kind() == Verdict.Kind.UNKNOWN ? 1 : 0;
+            boolean isWorse = verdict.kind() == Verdict.Kind.OK
+                    || verdict.kind() == Verdict.Kind.UNKNOWN && keyVerdict.kind() == Verdict.Kind.VIOLATED;
+            verdict = isWorse ? keyVerdict : verdict;
         }
         History onlyWrites = new History(
-                history.operations().stream().filter(Operation::write).toList(), history.first());
-        Verdict ofWrites = Linearizability.check(onlyWrites, budget, MinimumLoad.ANY);
-        if (found.kind() == Verdict.Kind.OK) {
-            found = ofWrites.kind() != Verdict.Kind.OK
-                    ? ofWrites
+                history.operations().stream().filter(Operation::isWrite).toList(), history.first());
+        Verdict writesVerdict = Linearizability.check(onlyWrites, budget, MinimumLoad.ANY);
+        if (verdict.kind() == Verdict.Kind.OK) {
+            verdict = writesVerdict.kind() != Verdict.Kind.OK
+                    ? writesVerdict
                     : load.missing(history)
-                            .map(missing -> Verdict.unknown(null, missing))
+                            .map(shortfall -> Verdict.unknown(null, shortfall))
                             .orElse(Verdict.OK)
-                            .ofStaleReads();
+                            .asStaleReadVerdict();
         }
-        Verdict.Counts counts = ofWrites.counts();
-        return found.with(new Verdict.Counts(
+        Verdict.Counts counts = writesVerdict.counts();
+        return verdict.withCounts(new Verdict.Counts(
                 keys.size(),
                 history.operations().size(),
                 history.operations().stream()
@@ -84,17 +84,17 @@ public final class Staleness {
                 Math.max(undecided, counts.undecided())));
     }
 
-    private Verdict check(List<Operation> operations) {
-        if (operations.stream().anyMatch(op -> op.done() && op.version() == Operation.NOT_TOLD)) {
+    private Verdict checkKey(List<Operation> operations) {
+        if (operations.stream().anyMatch(op -> op.isDone() && op.version() == Operation.NOT_TOLD)) {
             return Verdict.unknown(key, "stale reads can't be judged, because the answers have no versions");
         }
-        Verdict existed = VersionOrderChecker.existed(key, operations);
-        if (existed.kind() != Verdict.Kind.OK) {
-            return existed;
+        Verdict valuesVerdict = VersionOrderChecker.checkValuesExisted(key, operations);
+        if (valuesVerdict.kind() != Verdict.Kind.OK) {
+            return valuesVerdict;
         }
         for (Operation op : operations) {
             boolean isDelete = op.kind() == Operation.Kind.DELETE;
-            mayVanish |= isDelete && !op.done();
+            hasIndeterminateDelete |= isDelete && !op.isDone();
             if (op.effective()) {
                 writes.put(op.version(), op);
             }
@@ -102,42 +102,42 @@ public final class Staleness {
                 deletes.put(op.version(), op);
             }
         }
-        return times(operations);
+        return checkRecency(operations);
     }
 
     /**
      * Checks the staleness bound and the session guarantees by scanning the operations in invocation order, alongside
      * the writes in acknowledgement order.
      */
-    private Verdict times(List<Operation> operations) {
+    private Verdict checkRecency(List<Operation> operations) {
         List<Operation> calls =
-                operations.stream().filter(Operation::done).sorted(BY_START).toList();
+                operations.stream().filter(Operation::isDone).sorted(BY_START).toList();
         List<Operation> acknowledged = writes.values().stream().sorted(BY_END).toList();
         // For each process, the operation with the newest version that it has read or written.
-        Map<Integer, Operation> newestOf = new HashMap<>();
-        Operation due = null; // The newest write that the staleness bound requires a read to reflect.
+        Map<Integer, Operation> newestByProcess = new HashMap<>();
+        Operation requiredWrite = null; // The newest write that the staleness bound requires a read to reflect.
         int next = 0;
         for (Operation op : calls) {
-            while (next < acknowledged.size() && isDue(acknowledged.get(next), op)) {
-                due = newer(due, acknowledged.get(next++));
+            while (next < acknowledged.size() && mustBeVisibleTo(acknowledged.get(next), op)) {
+                requiredWrite = newer(requiredWrite, acknowledged.get(next++));
             }
-            Operation own = newestOf.get(op.process());
-            if (op.write()) {
-                newestOf.put(op.process(), newer(own, op));
+            Operation sessionNewest = newestByProcess.get(op.process());
+            if (op.isWrite()) {
+                newestByProcess.put(op.process(), newer(sessionNewest, op));
                 continue;
             }
-            if (standsOn(op, due) == null) {
-                return bad("a write that is older than the limit is missing in what was read", due, op);
+            if (findObservedVersion(op, requiredWrite) == null) {
+                return violation("a write that is older than the limit is missing in what was read", requiredWrite, op);
             }
-            if (standsOn(op, own) == null) {
-                return bad("a client read an older version after a newer one", own, op);
+            if (findObservedVersion(op, sessionNewest) == null) {
+                return violation("a client read an older version after a newer one", sessionNewest, op);
             }
-            Operation seen = standsOn(op, newer(own, due));
-            Operation begun = writes.get(seen.version());
-            if (begun != null && begun.startNs() > op.endNs()) {
-                return bad("the value was read before it was written", begun, op);
+            Operation observed = findObservedVersion(op, newer(sessionNewest, requiredWrite));
+            Operation sourceWrite = writes.get(observed.version());
+            if (sourceWrite != null && sourceWrite.startNs() > op.endNs()) {
+                return violation("the value was read before it was written", sourceWrite, op);
             }
-            newestOf.put(op.process(), newer(own, seen));
+            newestByProcess.put(op.process(), newer(sessionNewest, observed));
         }
         return Verdict.OK;
     }
@@ -146,7 +146,7 @@ public final class Staleness {
      * Returns whether a write was acknowledged more than the staleness bound before a read was invoked, using the times
      * that the clients observed.
      */
-    private boolean isDue(Operation write, Operation read) {
+    private boolean mustBeVisibleTo(Operation write, Operation read) {
         return maxAgeNs > 0 && write.endNs() < read.startNs() - maxAgeNs;
     }
 
@@ -159,18 +159,18 @@ public final class Staleness {
      * that of {@code minimum}. A read of a missing key is attributed to the first delete at or after the minimum
      * version. If there is no minimum, it may also have observed the initial state.
      */
-    private Operation standsOn(Operation read, Operation least) {
-        long version = least == null ? 0 : least.version();
+    private Operation findObservedVersion(Operation read, Operation minimum) {
+        long version = minimum == null ? 0 : minimum.version();
         if (version == 0 || read.value() != null) {
             return read.version() >= version ? read : null;
         }
         Map.Entry<Long, Operation> delete = deletes.ceilingEntry(version);
-        boolean begun = delete != null && delete.getValue().startNs() <= read.endNs();
-        return begun ? delete.getValue() : mayVanish ? read : null;
+        boolean deleteStarted = delete != null && delete.getValue().startNs() <= read.endNs();
+        return deleteStarted ? delete.getValue() : hasIndeterminateDelete ? read : null;
     }
 
-    private Verdict bad(String reason, Operation... operations) {
-        List<Operation> shown = List.of(operations);
-        return Verdict.violated(key, reason + ": " + shown.get(shown.size() - 1), shown);
+    private Verdict violation(String reason, Operation... operations) {
+        List<Operation> counterexample = List.of(operations);
+        return Verdict.violated(key, reason + ": " + counterexample.get(counterexample.size() - 1), counterexample);
     }
 }

@@ -39,10 +39,10 @@ public final class TxnCheck {
         List<Finding> findings = tags.entrySet().stream()
                 .map(tag -> new TxnSearch(tag.getKey(), tag.getValue(), history.clocks()).run(budget))
                 .toList();
-        List<Finding> violated = of(findings, Verdict.Kind.VIOLATED);
-        List<Finding> undecided = of(findings, Verdict.Kind.UNKNOWN);
+        List<Finding> violated = filterByKind(findings, Verdict.Kind.VIOLATED);
+        List<Finding> undecided = filterByKind(findings, Verdict.Kind.UNKNOWN);
         Finding worst = violated.isEmpty()
-                ? undecided.isEmpty() ? unlessThin(history, load) : undecided.get(0)
+                ? undecided.isEmpty() ? checkMinimumLoad(history, load) : undecided.get(0)
                 : violated.get(0);
         long unknown = history.operations().stream()
                 .filter(op -> op.outcome() == TxnOperation.Outcome.UNKNOWN)
@@ -56,16 +56,16 @@ public final class TxnCheck {
                 tags.size(),
                 violated.size(),
                 undecided.size());
-        return new Finding(worst.verdict().with(counts), worst.seen());
+        return new Finding(worst.verdict().withCounts(counts), worst.seen());
     }
 
-    private static List<Finding> of(List<Finding> findings, Verdict.Kind kind) {
+    private static List<Finding> filterByKind(List<Finding> findings, Verdict.Kind kind) {
         return findings.stream().filter(each -> each.verdict().kind() == kind).toList();
     }
 
-    private static Finding unlessThin(TxnHistory history, MinimumLoad load) {
+    private static Finding checkMinimumLoad(TxnHistory history, MinimumLoad load) {
         Verdict verdict = load.missing(history.outline())
-                .map(missing -> Verdict.unknown(null, missing))
+                .map(shortfall -> Verdict.unknown(null, shortfall))
                 .orElse(Verdict.OK);
         return new Finding(verdict, List.of());
     }

@@ -21,33 +21,33 @@ public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
         private static final long NS_PER_MS = 1_000_000;
 
         /** The cap on durations, about a century, which keeps sums of nanosecond times from overflowing. */
-        private static final long LONGEST_MS = 3_000_000_000_000L;
+        private static final long MAX_DURATION_MS = 3_000_000_000_000L;
 
         /**
          * Returns the earliest time at which a key may expire if a write invoked at {@code startNs} gave it a TTL of
          * {@code ttlMs}.
          */
         public long earliestEndNs(long startNs, long ttlMs) {
-            long lastNs = startNs + ns(ttlMs);
-            long leftMs = ttlMs - slackMs;
+            long nominalExpiryNs = startNs + toCappedNanos(ttlMs);
+            long remainingMs = ttlMs - slackMs;
             for (Jump jump : jumps) {
-                if (leftMs > 0 && jump.toNs() >= startNs && jump.fromNs() <= lastNs) {
-                    leftMs -= jump.gainMs();
+                if (remainingMs > 0 && jump.toNs() >= startNs && jump.fromNs() <= nominalExpiryNs) {
+                    remainingMs -= jump.gainMs();
                 }
             }
-            return startNs + shortestNs(Math.max(0, leftMs));
+            return startNs + minElapsedNs(Math.max(0, remainingMs));
         }
 
         /**
          * Returns the shortest real time, in nanoseconds, in which the clock of a node can advance by {@code ms}
          * milliseconds.
          */
-        long shortestNs(long ms) {
-            return ns(ms) / (100 + fastPercent) * 100;
+        long minElapsedNs(long ms) {
+            return toCappedNanos(ms) / (100 + fastPercent) * 100;
         }
 
-        private static long ns(long ms) {
-            return Math.min(ms, LONGEST_MS) * NS_PER_MS;
+        private static long toCappedNanos(long ms) {
+            return Math.min(ms, MAX_DURATION_MS) * NS_PER_MS;
         }
     }
 
@@ -62,7 +62,8 @@ public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
      * statistics and visualization, but not for checking.
      */
     public History outline() {
-        return new History(operations.stream().map(TxnOperation::outline).toList());
+        return new History(
+                operations.stream().map(TxnOperation::toRegisterOperation).toList());
     }
 
     /**
@@ -75,11 +76,11 @@ public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
 
     /** Returns whether the stream starts with the header that {@link #write} produces, without consuming any bytes. */
     public static boolean isNext(BufferedInputStream in) throws IOException {
-        in.mark(TxnJson.BEGINNING.length());
-        boolean is =
-                TxnOperation.text(in.readNBytes(TxnJson.BEGINNING.length())).equals(TxnJson.BEGINNING);
+        in.mark(TxnJson.HEADER_PREFIX.length());
+        boolean matches =
+                TxnOperation.text(in.readNBytes(TxnJson.HEADER_PREFIX.length())).equals(TxnJson.HEADER_PREFIX);
         in.reset();
-        return is;
+        return matches;
     }
 
     /**

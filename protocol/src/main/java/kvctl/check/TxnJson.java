@@ -15,10 +15,10 @@ import kvctl.text.TextDecoder;
 
 /** Reads and writes a {@link TxnHistory} as JSON Lines. Unknown fields are rejected, as in {@link JsonHistory}. */
 final class TxnJson {
-    static final String BEGINNING = "{\"txnHistory\":";
+    static final String HEADER_PREFIX = "{\"txnHistory\":";
 
-    private static final List<String> HEAD = List.of("txnHistory", "fastPercent", "slackMs", "jumps");
-    private static final List<String> FIELDS =
+    private static final List<String> HEADER_FIELDS = List.of("txnHistory", "fastPercent", "slackMs", "jumps");
+    private static final List<String> OPERATION_FIELDS =
             List.of("process", "get", "if", "then", "startNs", "endNs", "outcome", "value", "version", "number");
 
     private final int line;
@@ -29,7 +29,7 @@ final class TxnJson {
     private TxnJson(SourceReader text, List<String> allowed) throws IOException {
         line = text.line();
         column = text.column();
-        fields = new JsonReader(text).object();
+        fields = new JsonReader(text).readObject();
         for (String name : fields.keySet()) {
             if (!allowed.contains(name)) {
                 throw error("unknown field '" + name + "'; allowed are " + String.join(", ", allowed));
@@ -40,40 +40,41 @@ final class TxnJson {
     static TxnHistory read(InputStream in) throws IOException {
         SourceReader text = new SourceReader(new TextDecoder(in));
         try {
-            TxnHistory.Clocks clocks = new TxnJson(text, HEAD).clocks();
+            TxnHistory.Clocks clocks = new TxnJson(text, HEADER_FIELDS).parseClocks();
             List<TxnOperation> operations = new ArrayList<>();
-            while (new JsonReader(text).skip() != SourceReader.END) {
-                operations.add(new TxnJson(text, FIELDS).operation());
+            while (new JsonReader(text).skipWhitespace() != SourceReader.EOF) {
+                operations.add(new TxnJson(text, OPERATION_FIELDS).parseOperation());
             }
             return new TxnHistory(operations, clocks);
-        } catch (TextDecoder.Unreadable e) {
+        } catch (TextDecoder.UnreadableTextException e) {
             throw new HistoryFormatException(e.line(), e.column(), e.getMessage());
         }
     }
 
-    private TxnHistory.Clocks clocks() throws HistoryFormatException {
-        if (count("txnHistory") != 1) {
+    private TxnHistory.Clocks parseClocks() throws HistoryFormatException {
+        if (requireNonNegativeInt("txnHistory") != 1) {
             throw error("this history was written by a later release of kvctl");
         }
         List<TxnHistory.Jump> jumps = new ArrayList<>();
-        for (List<?> jump : rows("jumps", List.of(Long.class, Long.class, Long.class))) {
+        for (List<?> jump : parseTuples("jumps", List.of(Long.class, Long.class, Long.class))) {
             jumps.add(new TxnHistory.Jump((Long) jump.get(0), (Long) jump.get(1), (Long) jump.get(2)));
         }
-        return new TxnHistory.Clocks(count("fastPercent"), count("slackMs"), jumps);
+        return new TxnHistory.Clocks(requireNonNegativeInt("fastPercent"), requireNonNegativeInt("slackMs"), jumps);
     }
 
-    private TxnOperation operation() throws HistoryFormatException {
-        Outcome outcome = one(Outcome.values(), field("outcome", String.class, null));
-        long startNs = field("startNs", Long.class, null);
-        long endNs = outcome == Outcome.UNKNOWN ? Operation.OPEN : field("endNs", Long.class, null);
+    private TxnOperation parseOperation() throws HistoryFormatException {
+        Outcome outcome = parseEnum(Outcome.values(), typedField("outcome", String.class, null));
+        long startNs = typedField("startNs", Long.class, null);
+        long endNs = outcome == Outcome.UNKNOWN ? Operation.OPEN : typedField("endNs", Long.class, null);
         if (endNs < startNs) {
             throw error("the operation ends before it starts");
         }
-        String key = fields.containsKey("get") ? field("get", String.class, null) : null;
-        Txn txn = key == null ? txn() : null;
-        String value = fields.containsKey("value") ? field("value", String.class, null) : null;
-        Answer answer = new Answer(outcome, value, field("version", Long.class, 0L), field("number", Long.class, 0L));
-        boolean fits = switch (outcome) {
+        String key = fields.containsKey("get") ? typedField("get", String.class, null) : null;
+        Txn txn = key == null ? parseTxn() : null;
+        String value = fields.containsKey("value") ? typedField("value", String.class, null) : null;
+        Answer answer =
+                new Answer(outcome, value, typedField("version", Long.class, 0L), typedField("number", Long.class, 0L));
+        boolean isConsistent = switch (outcome) {
             case READ -> txn == null && answer.number() >= 0;
             case COMMITTED, REFUSED -> txn != null;
             case UNMET ->
@@ -82,27 +83,28 @@ final class TxnJson {
                         && answer.number() < txn.conditions().size();
             case FAILED, UNKNOWN -> true;
         };
-        if (!fits) {
-            throw error("the outcome '" + word(outcome) + "' does not fit this operation or its 'number'");
+        if (!isConsistent) {
+            throw error("the outcome '" + lowerCaseName(outcome) + "' does not fit this operation or its 'number'");
         }
-        TxnOperation operation = new TxnOperation((int) count("process"), key, txn, startNs, endNs, answer);
+        TxnOperation operation =
+                new TxnOperation((int) requireNonNegativeInt("process"), key, txn, startNs, endNs, answer);
         if (operation.keys().stream().map(TxnOperation::tagOf).distinct().count() > 1) {
             throw error("the keys of a transaction must have the same {tag}");
         }
         return operation;
     }
 
-    private Txn txn() throws HistoryFormatException {
-        List<Class<?>> step = List.of(String.class, String.class, String.class, Long.class);
+    private Txn parseTxn() throws HistoryFormatException {
+        List<Class<?>> stepTypes = List.of(String.class, String.class, String.class, Long.class);
         List<Txn.Condition> conditions = new ArrayList<>();
-        for (List<?> row : rows("if", step)) {
-            Txn.Test test = one(Txn.Test.values(), row.get(0));
-            conditions.add(new Txn.Condition(test, bytes(row.get(1)), (Long) row.get(3), bytes(row.get(2))));
+        for (List<?> row : parseTuples("if", stepTypes)) {
+            Txn.Test test = parseEnum(Txn.Test.values(), row.get(0));
+            conditions.add(new Txn.Condition(test, toBytes(row.get(1)), (Long) row.get(3), toBytes(row.get(2))));
         }
         List<Txn.Write> writes = new ArrayList<>();
-        for (List<?> row : rows("then", step)) {
-            Txn.Action action = one(Txn.Action.values(), row.get(0));
-            writes.add(new Txn.Write(action, bytes(row.get(1)), bytes(row.get(2)), (Long) row.get(3)));
+        for (List<?> row : parseTuples("then", stepTypes)) {
+            Txn.Action action = parseEnum(Txn.Action.values(), row.get(0));
+            writes.add(new Txn.Write(action, toBytes(row.get(1)), toBytes(row.get(2)), (Long) row.get(3)));
         }
         Txn txn = new Txn(conditions, writes);
         if (txn.problem() != null) {
@@ -111,17 +113,17 @@ final class TxnJson {
         return txn;
     }
 
-    private static byte[] bytes(Object text) {
-        return TxnOperation.bytes((String) text);
+    private static byte[] toBytes(Object text) {
+        return TxnOperation.toBytes((String) text);
     }
 
     /**
      * Returns a field that is an array of arrays whose elements have the given types. A missing field is treated as an
      * empty array.
      */
-    private List<List<?>> rows(String name, List<Class<?>> types) throws HistoryFormatException {
+    private List<List<?>> parseTuples(String name, List<Class<?>> types) throws HistoryFormatException {
         List<List<?>> rows = new ArrayList<>();
-        for (Object item : field(name, List.class, List.of())) {
+        for (Object item : typedField(name, List.class, List.of())) {
             List<?> row = item instanceof List<?> list ? list : List.of();
             if (!row.stream()
                     .map(each -> each == null ? null : each.getClass())
@@ -135,12 +137,12 @@ final class TxnJson {
         return rows;
     }
 
-    private long count(String name) throws HistoryFormatException {
-        long count = field(name, Long.class, null);
-        if (count < 0 || count > Integer.MAX_VALUE) {
+    private long requireNonNegativeInt(String name) throws HistoryFormatException {
+        long value = typedField(name, Long.class, null);
+        if (value < 0 || value > Integer.MAX_VALUE) {
             throw error("'" + name + "' must be a number from 0 to " + Integer.MAX_VALUE);
         }
-        return count;
+        return value;
     }
 
     /**
@@ -148,22 +150,22 @@ final class TxnJson {
      *
      * @param defaultValue the value to use if the field is absent, or null if the field is required
      */
-    private <T> T field(String name, Class<T> type, T otherwise) throws HistoryFormatException {
-        Object value = fields.containsKey(name) ? fields.get(name).value() : otherwise;
+    private <T> T typedField(String name, Class<T> type, T defaultValue) throws HistoryFormatException {
+        Object value = fields.containsKey(name) ? fields.get(name).value() : defaultValue;
         if (!type.isInstance(value)) {
-            String wanted = type == Long.class ? "an integer" : type == String.class ? "a string" : "an array";
-            throw error("the field '" + name + "' " + (value == null ? "is missing" : "must be " + wanted));
+            String expectedType = type == Long.class ? "an integer" : type == String.class ? "a string" : "an array";
+            throw error("the field '" + name + "' " + (value == null ? "is missing" : "must be " + expectedType));
         }
         return type.cast(value);
     }
 
-    private <E extends Enum<E>> E one(E[] values, Object name) throws HistoryFormatException {
+    private <E extends Enum<E>> E parseEnum(E[] values, Object name) throws HistoryFormatException {
         for (E value : values) {
-            if (word(value).equals(name)) {
+            if (lowerCaseName(value).equals(name)) {
                 return value;
             }
         }
-        throw error("'" + name + "' is not one of " + array(List.of(values), TxnJson::word));
+        throw error("'" + name + "' is not one of " + formatArray(List.of(values), TxnJson::lowerCaseName));
     }
 
     private HistoryFormatException error(String message) {
@@ -174,17 +176,18 @@ final class TxnJson {
 
     static void write(TxnHistory history, Appendable out) throws IOException {
         TxnHistory.Clocks clocks = history.clocks();
-        out.append(BEGINNING + "1,\"fastPercent\":" + clocks.fastPercent() + ",\"slackMs\":" + clocks.slackMs());
+        out.append(HEADER_PREFIX + "1,\"fastPercent\":" + clocks.fastPercent() + ",\"slackMs\":" + clocks.slackMs());
         out.append(",\"jumps\":");
-        out.append(array(clocks.jumps(), jump -> "[" + jump.fromNs() + "," + jump.toNs() + "," + jump.gainMs() + "]"));
+        out.append(formatArray(
+                clocks.jumps(), jump -> "[" + jump.fromNs() + "," + jump.toNs() + "," + jump.gainMs() + "]"));
         out.append("}\n");
         for (TxnOperation op : history.operations()) {
             out.append("{\"process\":" + op.process());
-            out.append(op.txn() == null ? ",\"get\":" + SourceReader.quote(op.key()) : text(op.txn()));
+            out.append(op.txn() == null ? ",\"get\":" + SourceReader.quote(op.key()) : formatTxn(op.txn()));
             out.append(",\"startNs\":" + op.startNs());
             out.append(op.endNs() == Operation.OPEN ? "" : ",\"endNs\":" + op.endNs());
             Answer answer = op.answer();
-            out.append(",\"outcome\":" + SourceReader.quote(word(answer.outcome())));
+            out.append(",\"outcome\":" + SourceReader.quote(lowerCaseName(answer.outcome())));
             out.append(answer.value() == null ? "" : ",\"value\":" + SourceReader.quote(answer.value()));
             out.append(answer.version() == 0 ? "" : ",\"version\":" + answer.version());
             out.append(answer.number() == 0 ? "" : ",\"number\":" + answer.number());
@@ -192,22 +195,24 @@ final class TxnJson {
         }
     }
 
-    private static String text(Txn txn) {
-        return ",\"if\":" + array(txn.conditions(), each -> step(each.test(), each.key(), each.value(), each.number()))
+    private static String formatTxn(Txn txn) {
+        return ",\"if\":"
+                + formatArray(
+                        txn.conditions(), each -> formatStep(each.test(), each.key(), each.value(), each.number()))
                 + ",\"then\":"
-                + array(txn.writes(), each -> step(each.action(), each.key(), each.value(), each.number()));
+                + formatArray(txn.writes(), each -> formatStep(each.action(), each.key(), each.value(), each.number()));
     }
 
-    private static String step(Enum<?> what, byte[] key, byte[] value, long number) {
-        return "[" + SourceReader.quote(word(what)) + "," + SourceReader.quote(TxnOperation.text(key)) + ","
+    private static String formatStep(Enum<?> kind, byte[] key, byte[] value, long number) {
+        return "[" + SourceReader.quote(lowerCaseName(kind)) + "," + SourceReader.quote(TxnOperation.text(key)) + ","
                 + SourceReader.quote(TxnOperation.text(value)) + "," + number + "]";
     }
 
-    private static <T> String array(List<T> items, Function<T, String> text) {
-        return items.stream().map(text).collect(Collectors.joining(",", "[", "]"));
+    private static <T> String formatArray(List<T> items, Function<T, String> formatter) {
+        return items.stream().map(formatter).collect(Collectors.joining(",", "[", "]"));
     }
 
-    private static String word(Enum<?> value) {
+    private static String lowerCaseName(Enum<?> value) {
         return value.name().toLowerCase(Locale.ROOT);
     }
 }

@@ -12,7 +12,7 @@ import kvctl.protocol.Txn;
  *
  * @param version the highest version that a commit has reported
  */
-record TxnModel(Map<String, Cell> cells, long version) {
+record TxnModel(Map<String, KeyState> keyStates, long version) {
     static final TxnModel EMPTY = new TxnModel(Map.of(), 0);
 
     /** The earliest expiry time of a key without a TTL. */
@@ -24,11 +24,11 @@ record TxnModel(Map<String, Cell> cells, long version) {
      * @param version {@link Operation#NOT_TOLD} if no response has reported the version, in which case any version
      *     matches
      */
-    record Cell(String value, long version, long earliestEndNs) {}
+    record KeyState(String value, long version, long earliestExpiryNs) {}
 
     /** Returns the state after a key has expired. */
-    TxnModel without(String key) {
-        Map<String, Cell> rest = new HashMap<>(cells);
+    TxnModel withKeyExpired(String key) {
+        Map<String, KeyState> rest = new HashMap<>(keyStates);
         rest.remove(key);
         return new TxnModel(rest, version);
     }
@@ -39,108 +39,112 @@ record TxnModel(Map<String, Cell> cells, long version) {
      */
     TxnModel step(TxnOperation op, TxnHistory.Clocks clocks) {
         if (op.txn() == null) {
-            return isRead(op, cells.get(op.key()), clocks) ? this : null;
+            return isValidRead(op, keyStates.get(op.key()), clocks) ? this : null;
         }
         Answer answer = op.answer();
-        int place = 0;
+        int conditionIndex = 0;
         for (Txn.Condition condition : op.txn().conditions()) {
-            Cell cell = cells.get(TxnOperation.text(condition.key()));
-            if (answer.outcome() == Outcome.UNMET && answer.number() == place++) {
-                return may(false, condition, cell) && hasVersion(cell, answer.version()) ? this : null;
+            KeyState keyState = keyStates.get(TxnOperation.text(condition.key()));
+            if (answer.outcome() == Outcome.UNMET && answer.number() == conditionIndex++) {
+                return canEvaluateTo(false, condition, keyState) && matchesVersion(keyState, answer.version())
+                        ? this
+                        : null;
             }
-            if (!may(true, condition, cell)) {
+            if (!canEvaluateTo(true, condition, keyState)) {
                 return null;
             }
         }
-        return written(op, clocks);
+        return applyWrites(op, clocks);
     }
 
-    private static boolean isRead(TxnOperation op, Cell cell, TxnHistory.Clocks clocks) {
+    private static boolean isValidRead(TxnOperation op, KeyState keyState, TxnHistory.Clocks clocks) {
         Answer answer = op.answer();
-        if (cell == null || answer.value() == null) {
-            return cell == null && answer.value() == null;
+        if (keyState == null || answer.value() == null) {
+            return keyState == null && answer.value() == null;
         }
-        boolean leavesEnough = answer.number() == 0
-                ? cell.earliestEndNs == NEVER
-                : cell.earliestEndNs != NEVER && op.endNs() + clocks.shortestNs(answer.number()) >= cell.earliestEndNs;
-        return leavesEnough && cell.value.equals(answer.value()) && hasVersion(cell, answer.version());
+        boolean ttlMatches = answer.number() == 0
+                ? keyState.earliestExpiryNs == NEVER
+                : keyState.earliestExpiryNs != NEVER
+                        && op.endNs() + clocks.minElapsedNs(answer.number()) >= keyState.earliestExpiryNs;
+        return ttlMatches && keyState.value.equals(answer.value()) && matchesVersion(keyState, answer.version());
     }
 
-    private static boolean hasVersion(Cell cell, long version) {
-        return cell == null
+    private static boolean matchesVersion(KeyState keyState, long version) {
+        return keyState == null
                 ? version == 0
-                : version != 0 && (cell.version == version || cell.version == Operation.NOT_TOLD);
+                : version != 0 && (keyState.version == version || keyState.version == Operation.NOT_TOLD);
     }
 
     /**
      * Returns whether a condition can evaluate to {@code holds}. Both results are possible if the model does not know
      * the key's version or remaining TTL.
      */
-    private static boolean may(boolean holds, Txn.Condition condition, Cell cell) {
+    private static boolean canEvaluateTo(boolean holds, Txn.Condition condition, KeyState keyState) {
         long number = condition.number();
         return switch (condition.test()) {
             case VERSION_IS, VERSION_IS_NOT -> {
-                boolean isOpen = cell != null && cell.version == Operation.NOT_TOLD && number != 0;
-                yield isOpen || hasVersion(cell, number) == (holds == (condition.test() == Txn.Test.VERSION_IS));
+                boolean isVersionUnknown = keyState != null && keyState.version == Operation.NOT_TOLD && number != 0;
+                yield isVersionUnknown
+                        || matchesVersion(keyState, number) == (holds == (condition.test() == Txn.Test.VERSION_IS));
             }
             case VALUE_IS, VALUE_IS_NOT -> {
-                boolean same = cell != null && cell.value.equals(TxnOperation.text(condition.value()));
+                boolean same = keyState != null && keyState.value.equals(TxnOperation.text(condition.value()));
                 yield same == (holds == (condition.test() == Txn.Test.VALUE_IS));
             }
             case TTL_BELOW, TTL_ABOVE -> {
-                boolean endless = cell != null && cell.earliestEndNs == NEVER;
+                boolean hasNoTtl = keyState != null && keyState.earliestExpiryNs == NEVER;
                 boolean above = condition.test() == Txn.Test.TTL_ABOVE && number < Long.MAX_VALUE;
-                yield cell == null ? !holds : !endless || holds == above;
+                yield keyState == null ? !holds : !hasNoTtl || holds == above;
             }
         };
     }
 
-    private TxnModel written(TxnOperation op, TxnHistory.Clocks clocks) {
+    private TxnModel applyWrites(TxnOperation op, TxnHistory.Clocks clocks) {
         Answer answer = op.answer();
-        long taken = answer.outcome() == Outcome.COMMITTED ? answer.version() : Operation.NOT_TOLD;
-        Map<String, Cell> after = new HashMap<>(cells);
+        long commitVersion = answer.outcome() == Outcome.COMMITTED ? answer.version() : Operation.NOT_TOLD;
+        Map<String, KeyState> after = new HashMap<>(keyStates);
         boolean changed = false;
         long sum = 0;
         for (Txn.Write write : op.txn().writes()) {
             String key = TxnOperation.text(write.key());
-            Cell old = after.get(key);
+            KeyState old = after.get(key);
             if (write.action() == Txn.Action.INCR) {
-                Long added = sum(old, write.number());
+                Long added = tryIncrement(old, write.number());
                 if (added == null) {
                     return answer.outcome() == Outcome.REFUSED ? this : null;
                 }
                 sum = added;
             }
-            long endNs = write.number() > 0 ? clocks.earliestEndNs(op.startNs(), write.number()) : NEVER;
-            Cell cell = cell(write, old, sum, taken, endNs);
-            changed |= takesVersion(write, old, endNs);
-            after.compute(key, (same, before) -> cell);
+            long expiryNs = write.number() > 0 ? clocks.earliestEndNs(op.startNs(), write.number()) : NEVER;
+            KeyState keyState = applyWrite(write, old, sum, commitVersion, expiryNs);
+            changed |= requiresNewVersion(write, old, expiryNs);
+            after.compute(key, (same, before) -> keyState);
         }
         if (answer.outcome() == Outcome.UNKNOWN) {
             return new TxnModel(after, version);
         }
-        boolean fits = answer.outcome() == Outcome.COMMITTED && sum == answer.number();
+        boolean resultMatches = answer.outcome() == Outcome.COMMITTED && sum == answer.number();
         boolean reportsKeyVersion = !changed
                 && op.txn().isTtlUpdate()
-                && hasVersion(cells.get(TxnOperation.text(op.txn().firstKey())), taken);
-        boolean isInOrder = reportsKeyVersion || taken >= version + (changed ? 1 : 0);
-        return fits && isInOrder ? new TxnModel(after, Math.max(version, taken)) : null;
+                && matchesVersion(keyStates.get(TxnOperation.text(op.txn().firstKey())), commitVersion);
+        boolean isInOrder = reportsKeyVersion || commitVersion >= version + (changed ? 1 : 0);
+        return resultMatches && isInOrder ? new TxnModel(after, Math.max(version, commitVersion)) : null;
     }
 
     /** Returns the state of a key after a write, or null if the key does not exist afterwards. */
-    private static Cell cell(Txn.Write write, Cell old, long sum, long version, long endNs) {
+    private static KeyState applyWrite(Txn.Write write, KeyState old, long sum, long version, long expiryNs) {
         String value = TxnOperation.text(write.value());
-        long keptNs = old == null ? NEVER : old.earliestEndNs;
+        long oldExpiryNs = old == null ? NEVER : old.earliestExpiryNs;
         return switch (write.action()) {
-            case PUT -> new Cell(value, version, write.number() == Txn.KEEP_TTL ? keptNs : endNs);
-            case APPEND -> new Cell(old == null ? value : old.value + value, version, keptNs);
-            case INCR -> new Cell(Long.toString(sum), version, keptNs);
+            case PUT -> new KeyState(value, version, write.number() == Txn.KEEP_TTL ? oldExpiryNs : expiryNs);
+            case APPEND -> new KeyState(old == null ? value : old.value + value, version, oldExpiryNs);
+            case INCR -> new KeyState(Long.toString(sum), version, oldExpiryNs);
             case EXPIRE -> {
-                if (old == null || endNs == NEVER && keptNs == NEVER) {
+                if (old == null || expiryNs == NEVER && oldExpiryNs == NEVER) {
                     yield old;
                 }
-                boolean isTold = takesVersion(write, old, endNs) || old.version == version;
-                yield new Cell(old.value, isTold ? version : Operation.NOT_TOLD, endNs);
+                boolean isVersionKnown = requiresNewVersion(write, old, expiryNs) || old.version == version;
+                yield new KeyState(old.value, isVersionKnown ? version : Operation.NOT_TOLD, expiryNs);
             }
             case DELETE -> null;
             case PUBLISH -> old;
@@ -151,11 +155,11 @@ record TxnModel(Map<String, Cell> cells, long version) {
      * Returns whether a write definitely changes its key and so needs a new version. Replacing one TTL with another may
      * yield the same expiry millisecond, which is not a change.
      */
-    private static boolean takesVersion(Txn.Write write, Cell old, long endNs) {
+    private static boolean requiresNewVersion(Txn.Write write, KeyState old, long expiryNs) {
         return switch (write.action()) {
             case PUT, APPEND, INCR, PUBLISH -> true;
             case DELETE -> old != null;
-            case EXPIRE -> old != null && (endNs == NEVER) != (old.earliestEndNs == NEVER);
+            case EXPIRE -> old != null && (expiryNs == NEVER) != (old.earliestExpiryNs == NEVER);
         };
     }
 
@@ -163,10 +167,10 @@ record TxnModel(Map<String, Cell> cells, long version) {
      * Returns the result of an increment, or null if it is rejected because the value is not an integer or the sum
      * overflows.
      */
-    private static Long sum(Cell cell, long by) {
-        Long number = cell == null ? Long.valueOf(0) : Txn.integer(TxnOperation.bytes(cell.value));
+    private static Long tryIncrement(KeyState keyState, long delta) {
+        Long number = keyState == null ? Long.valueOf(0) : Txn.integer(TxnOperation.toBytes(keyState.value));
         try {
-            return number == null ? null : Math.addExact(number, by);
+            return number == null ? null : Math.addExact(number, delta);
         } catch (ArithmeticException overflow) {
             return null;
         }

@@ -74,7 +74,7 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
         return new String(bytes, StandardCharsets.ISO_8859_1);
     }
 
-    static byte[] bytes(String text) {
+    static byte[] toBytes(String text) {
         return text.getBytes(StandardCharsets.ISO_8859_1);
     }
 
@@ -82,10 +82,10 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
      * Approximates this operation as a get or CAS on its hash tag. The result is suitable for statistics and
      * visualization, but not for checking.
      */
-    Operation outline() {
+    Operation toRegisterOperation() {
         Call call = txn == null
                 ? Call.get(process, tag(), startNs)
-                : Call.casValue(process, tag(), conditions(txn), writes(txn), startNs);
+                : Call.casValue(process, tag(), formatConditions(txn), formatWrites(txn), startNs);
         return switch (outcome()) {
             case READ -> call.read(endNs, answer.value(), answer.version());
             case COMMITTED -> call.written(endNs, answer.version());
@@ -96,7 +96,7 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
     }
 
     /** Returns the part of a key after its hash tag, which identifies the key where the tag is already known. */
-    static String name(String key) {
+    static String stripTag(String key) {
         String tag = tagOf(key);
         return key.substring(key.length() == tag.length() ? 0 : key.indexOf(tag) + tag.length());
     }
@@ -104,21 +104,21 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
     /** Formats a transaction as readable text, with each key shortened to the part after its hash tag. */
     public static String text(Txn txn) {
         return txn.conditions().isEmpty()
-                ? writes(txn)
-                : "if " + conditions(txn) + (txn.writes().isEmpty() ? "" : ": " + writes(txn));
+                ? formatWrites(txn)
+                : "if " + formatConditions(txn) + (txn.writes().isEmpty() ? "" : ": " + formatWrites(txn));
     }
 
-    private static String conditions(Txn txn) {
+    private static String formatConditions(Txn txn) {
         return txn.conditions().stream().map(TxnOperation::text).collect(Collectors.joining(", "));
     }
 
-    private static String writes(Txn txn) {
+    private static String formatWrites(Txn txn) {
         return txn.writes().stream().map(TxnOperation::text).collect(Collectors.joining(", "));
     }
 
     private static String text(Txn.Condition condition) {
         long number = condition.number();
-        return name(text(condition.key()))
+        return stripTag(text(condition.key()))
                 + switch (condition.test()) {
                     case VERSION_IS -> number == 0 ? " is missing" : " is v" + number;
                     case VERSION_IS_NOT -> number == 0 ? " exists" : " is not v" + number;
@@ -131,10 +131,10 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
 
     private static String text(Txn.Write write) {
         String value = " \"" + text(write.value()) + "\"";
-        String life = write.number() == Txn.KEEP_TTL ? " with its old end" : " for " + write.number() + " ms";
-        return write.action().name().toLowerCase(Locale.ROOT) + " " + name(text(write.key()))
+        String ttlText = write.number() == Txn.KEEP_TTL ? " with its old end" : " for " + write.number() + " ms";
+        return write.action().name().toLowerCase(Locale.ROOT) + " " + stripTag(text(write.key()))
                 + switch (write.action()) {
-                    case PUT -> write.number() == 0 ? value : value + life;
+                    case PUT -> write.number() == 0 ? value : value + ttlText;
                     case APPEND, PUBLISH -> value;
                     case DELETE -> "";
                     case INCR -> " by " + write.number();
@@ -142,7 +142,7 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
                 };
     }
 
-    private String answerText() {
+    private String formatResponse() {
         return switch (outcome()) {
             case READ ->
                 answer.value() == null
@@ -165,8 +165,8 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
      */
     @Override
     public String toString() {
-        String call = txn == null ? "get " + name(key) : text(txn);
-        return "p" + process + " " + call + " -> " + answerText() + " [" + startNs + ".."
+        String call = txn == null ? "get " + stripTag(key) : text(txn);
+        return "p" + process + " " + call + " -> " + formatResponse() + " [" + startNs + ".."
                 + (endNs == Operation.OPEN ? "" : endNs) + "]";
     }
 }

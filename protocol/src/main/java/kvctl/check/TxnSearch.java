@@ -23,32 +23,32 @@ import kvctl.check.TxnOperation.Outcome;
  */
 final class TxnSearch {
     /** The approximate memory footprint of one visited state, in bytes. */
-    private static final int STATE_BYTES = 600;
+    private static final int BYTES_PER_STATE = 600;
 
-    private static final int STEPS_PER_LOOK = 1024;
+    private static final int STEPS_PER_DEADLINE_CHECK = 1024;
 
     /**
      * The number of operations at the end of the longest partial linearization that a violation report shows, in
      * addition to the last write to each key.
      */
-    private static final int SHOWN = 4;
+    private static final int REPORTED_TAIL_LENGTH = 4;
 
     /**
      * A state of the search, used as the key of the visited-state cache.
      *
      * @param linearized the completed operations that have been linearized so far
      */
-    private record Place(LinearizedSet taken, TxnModel state) {}
+    private record SearchState(LinearizedSet linearized, TxnModel state) {}
 
     /** A partial linearization, represented by its last step and a link to the preceding prefix. */
-    private static final class Order {
-        final Order before;
+    private static final class PartialLinearization {
+        final PartialLinearization parent;
 
         /** The operation of the last step, or null if that step is the expiry of a key. */
         final TxnOperation last;
 
-        final Place place;
-        final BitSet unknownsUsed;
+        final SearchState searchState;
+        final BitSet appliedUnknowns;
 
         /**
          * The number of completed operations in this prefix. {@code firstRemainingId} is the id of the first one that
@@ -56,28 +56,34 @@ final class TxnSearch {
          */
         final int length;
 
-        final int firstOpen;
+        final int firstRemainingId;
 
-        Order(Order before, TxnOperation last, Place place, BitSet unknownsUsed, int length) {
-            this.before = before;
+        PartialLinearization(
+                PartialLinearization parent,
+                TxnOperation last,
+                SearchState searchState,
+                BitSet appliedUnknowns,
+                int length) {
+            this.parent = parent;
             this.last = last;
-            this.place = place;
-            this.unknownsUsed = unknownsUsed;
+            this.searchState = searchState;
+            this.appliedUnknowns = appliedUnknowns;
             this.length = length;
-            int open = before == null ? 0 : before.firstOpen;
-            while (place.taken.has(open)) {
-                open++;
+            int remainingId = parent == null ? 0 : parent.firstRemainingId;
+            while (searchState.linearized.contains(remainingId)) {
+                remainingId++;
             }
-            this.firstOpen = open;
+            this.firstRemainingId = remainingId;
         }
     }
 
     private final String tag;
     private final TxnHistory.Clocks clocks;
-    private final List<TxnOperation> answered = new ArrayList<>();
-    private final List<TxnOperation> unknowns = new ArrayList<>();
-    private final Map<Place, List<BitSet>> visited = new HashMap<>();
-    private Order longest = new Order(null, null, new Place(new LinearizedSet(0), TxnModel.EMPTY), new BitSet(), 0);
+    private final List<TxnOperation> completed = new ArrayList<>();
+    private final List<TxnOperation> indeterminate = new ArrayList<>();
+    private final Map<SearchState, List<BitSet>> visited = new HashMap<>();
+    private PartialLinearization longest = new PartialLinearization(
+            null, null, new SearchState(new LinearizedSet(0), TxnModel.EMPTY), new BitSet(), 0);
 
     TxnSearch(String tag, List<TxnOperation> operations, TxnHistory.Clocks clocks) {
         this.tag = tag;
@@ -85,138 +91,149 @@ final class TxnSearch {
         for (TxnOperation op : operations) {
             if (op.outcome() == Outcome.UNKNOWN) {
                 if (op.txn() != null && !op.txn().writes().isEmpty()) {
-                    unknowns.add(op);
+                    indeterminate.add(op);
                 }
             } else if (op.outcome() != Outcome.FAILED) {
-                answered.add(op);
+                completed.add(op);
             }
         }
-        answered.sort(Comparator.comparingLong(TxnOperation::startNs));
+        completed.sort(Comparator.comparingLong(TxnOperation::startNs));
     }
 
     TxnCheck.Finding run(Budget budget) {
-        ArrayDeque<Order> open = new ArrayDeque<>(List.of(longest));
-        for (long steps = 1; !open.isEmpty(); steps++) {
-            Order order = open.pop();
-            if (order.length == answered.size()) {
+        ArrayDeque<PartialLinearization> stack = new ArrayDeque<>(List.of(longest));
+        for (long steps = 1; !stack.isEmpty(); steps++) {
+            PartialLinearization prefix = stack.pop();
+            if (prefix.length == completed.size()) {
                 return new TxnCheck.Finding(Verdict.OK, List.of());
             }
-            boolean spent = steps > budget.stepsMax()
-                    || (long) visited.size() * STATE_BYTES > budget.bytesMax()
-                    || steps % STEPS_PER_LOOK == 0 && budget.expired().getAsBoolean();
-            if (spent) {
+            boolean isBudgetExhausted = steps > budget.stepsMax()
+                    || (long) visited.size() * BYTES_PER_STATE > budget.bytesMax()
+                    || steps % STEPS_PER_DEADLINE_CHECK == 0 && budget.expired().getAsBoolean();
+            if (isBudgetExhausted) {
                 String reason = "gave up '" + tag + "' after " + steps + " steps";
                 return new TxnCheck.Finding(Verdict.unknown(tag, reason), List.of());
             }
-            if (isNew(order)) {
-                longest = order.length > longest.length ? order : longest;
-                List<Order> longer = longer(order);
-                for (int i = longer.size() - 1; i >= 0; i--) {
-                    open.push(longer.get(i));
+            if (markVisited(prefix)) {
+                longest = prefix.length > longest.length ? prefix : longest;
+                List<PartialLinearization> successors = successors(prefix);
+                for (int i = successors.size() - 1; i >= 0; i--) {
+                    stack.push(successors.get(i));
                 }
             }
         }
-        return violated();
+        return reportViolation();
     }
 
-    private boolean isNew(Order order) {
-        List<BitSet> known = visited.computeIfAbsent(order.place, place -> new ArrayList<>(1));
+    private boolean markVisited(PartialLinearization prefix) {
+        List<BitSet> known = visited.computeIfAbsent(prefix.searchState, searchState -> new ArrayList<>(1));
         for (BitSet used : known) {
-            if (used.stream().allMatch(order.unknownsUsed::get)) {
+            if (used.stream().allMatch(prefix.appliedUnknowns::get)) {
                 return false;
             }
         }
-        return known.add(order.unknownsUsed);
+        return known.add(prefix.appliedUnknowns);
     }
 
     /**
      * Returns the ids of the completed operations that may be linearized next, because no other remaining operation
      * ended before they were invoked.
      */
-    private List<Integer> candidates(Order order) {
+    private List<Integer> findCandidates(PartialLinearization prefix) {
         List<Integer> ids = new ArrayList<>();
         long untilNs = Long.MAX_VALUE;
-        for (int id = order.firstOpen; id < answered.size() && answered.get(id).startNs() <= untilNs; id++) {
-            if (!order.place.taken.has(id)) {
+        for (int id = prefix.firstRemainingId;
+                id < completed.size() && completed.get(id).startNs() <= untilNs;
+                id++) {
+            if (!prefix.searchState.linearized.contains(id)) {
                 ids.add(id);
-                untilNs = Math.min(untilNs, answered.get(id).endNs());
+                untilNs = Math.min(untilNs, completed.get(id).endNs());
             }
         }
         return ids;
     }
 
     /** Returns the partial linearizations that extend the given one by a single step, most likely first. */
-    private List<Order> longer(Order order) {
-        List<Integer> ids = candidates(order);
+    private List<PartialLinearization> successors(PartialLinearization prefix) {
+        List<Integer> ids = findCandidates(prefix);
         long untilNs = Long.MAX_VALUE;
         long lowestVersion = Long.MAX_VALUE;
         for (int id : ids) {
-            TxnOperation op = answered.get(id);
+            TxnOperation op = completed.get(id);
             untilNs = Math.min(untilNs, op.endNs());
             if (op.outcome() == Outcome.COMMITTED) {
                 lowestVersion = Math.min(lowestVersion, op.answer().version());
             }
         }
-        TxnModel state = order.place.state;
-        List<Order> longer = new ArrayList<>();
+        TxnModel state = prefix.searchState.state;
+        List<PartialLinearization> successors = new ArrayList<>();
         for (int id : ids) {
-            TxnOperation op = answered.get(id);
-            boolean waits = op.outcome() == Outcome.COMMITTED && op.answer().version() > lowestVersion;
-            TxnModel after = waits ? null : state.step(op, clocks);
+            TxnOperation op = completed.get(id);
+            boolean isOutOfOrder =
+                    op.outcome() == Outcome.COMMITTED && op.answer().version() > lowestVersion;
+            TxnModel after = isOutOfOrder ? null : state.step(op, clocks);
             if (after != null) {
-                Place place = new Place(order.place.taken.with(id), after);
-                Order next = new Order(order, op, place, order.unknownsUsed, order.length + 1);
+                SearchState searchState = new SearchState(prefix.searchState.linearized.with(id), after);
+                PartialLinearization next =
+                        new PartialLinearization(prefix, op, searchState, prefix.appliedUnknowns, prefix.length + 1);
                 if (op.outcome() != Outcome.COMMITTED) {
                     return List.of(next);
                 }
-                longer.add(next);
+                successors.add(next);
             }
         }
-        addUnanswered(order, untilNs, longer);
-        return longer;
+        addExpiryAndIndeterminateSteps(prefix, untilNs, successors);
+        return successors;
     }
 
     /**
      * Adds the steps that no client received a response for and that can occur by {@code untilNs}: key expirations and
      * transactions with an unknown outcome.
      */
-    private void addUnanswered(Order order, long untilNs, List<Order> longer) {
-        TxnModel state = order.place.state;
-        state.cells().forEach((key, cell) -> {
-            if (cell.earliestEndNs() <= untilNs) {
-                Place place = new Place(order.place.taken, state.without(key));
-                longer.add(new Order(order, null, place, order.unknownsUsed, order.length));
+    private void addExpiryAndIndeterminateSteps(
+            PartialLinearization prefix, long untilNs, List<PartialLinearization> successors) {
+        TxnModel state = prefix.searchState.state;
+        state.keyStates().forEach((key, keyState) -> {
+            if (keyState.earliestExpiryNs() <= untilNs) {
+                SearchState searchState = new SearchState(prefix.searchState.linearized, state.withKeyExpired(key));
+                successors.add(
+                        new PartialLinearization(prefix, null, searchState, prefix.appliedUnknowns, prefix.length));
             }
         });
-        for (int id = 0; id < unknowns.size(); id++) {
-            TxnOperation op = unknowns.get(id);
-            TxnModel after = order.unknownsUsed.get(id) || op.startNs() > untilNs ? null : state.step(op, clocks);
+        for (int id = 0; id < indeterminate.size(); id++) {
+            TxnOperation op = indeterminate.get(id);
+            TxnModel after = prefix.appliedUnknowns.get(id) || op.startNs() > untilNs ? null : state.step(op, clocks);
             if (after != null) {
-                BitSet used = (BitSet) order.unknownsUsed.clone();
+                BitSet used = (BitSet) prefix.appliedUnknowns.clone();
                 used.set(id);
-                longer.add(new Order(order, op, new Place(order.place.taken, after), used, order.length));
+                successors.add(new PartialLinearization(
+                        prefix, op, new SearchState(prefix.searchState.linearized, after), used, prefix.length));
             }
         }
     }
 
-    private TxnCheck.Finding violated() {
+    private TxnCheck.Finding reportViolation() {
         List<TxnOperation> next =
-                candidates(longest).stream().map(answered::get).toList();
-        TxnOperation stuck = stuck(next);
-        Set<TxnOperation> seen = new LinkedHashSet<>(next);
-        Set<String> unexplained = new LinkedHashSet<>(stuck.keys());
-        for (Order order = longest; order.before != null; order = order.before) {
-            if (order.last != null && (explains(order, unexplained) || longest.length - order.length < SHOWN)) {
-                seen.add(order.last);
+                findCandidates(longest).stream().map(completed::get).toList();
+        TxnOperation blocked = findBlockedOperation(next);
+        Set<TxnOperation> counterexample = new LinkedHashSet<>(next);
+        Set<String> unexplained = new LinkedHashSet<>(blocked.keys());
+        for (PartialLinearization prefix = longest; prefix.parent != null; prefix = prefix.parent) {
+            if (prefix.last != null
+                    && (removeKeysWrittenByLastStep(prefix, unexplained)
+                            || longest.length - prefix.length < REPORTED_TAIL_LENGTH)) {
+                counterexample.add(prefix.last);
             }
         }
-        String held =
-                stuck.keys().stream().distinct().map(key -> held(key, stuck)).collect(Collectors.joining(", "));
-        String reason = "the " + answered.size() + " answers on '" + tag + "' fit in no order: after " + longest.length
-                + " of them, " + held + ", and this answer is impossible: " + stuck;
+        String keyStates = blocked.keys().stream()
+                .distinct()
+                .map(key -> describeKeyState(key, blocked))
+                .collect(Collectors.joining(", "));
+        String reason = "the " + completed.size() + " answers on '" + tag + "' fit in no order: after " + longest.length
+                + " of them, " + keyStates + ", and this answer is impossible: " + blocked;
         return new TxnCheck.Finding(
                 Verdict.violated(tag, reason, List.of()),
-                seen.stream()
+                counterexample.stream()
                         .sorted(Comparator.comparingLong(TxnOperation::startNs))
                         .toList());
     }
@@ -225,36 +242,38 @@ final class TxnSearch {
      * Returns the operation to blame for a violation: the candidate that ends first or, if that one observed a version
      * that is not linearized yet, the commit that it depends on.
      */
-    private static TxnOperation stuck(List<TxnOperation> next) {
-        TxnOperation due =
+    private static TxnOperation findBlockedOperation(List<TxnOperation> next) {
+        TxnOperation earliest =
                 next.stream().min(Comparator.comparingLong(TxnOperation::endNs)).orElseThrow();
         return next.stream()
                 .filter(op -> op.outcome() == Outcome.COMMITTED
-                        && op.answer().version() <= due.answer().version())
+                        && op.answer().version() <= earliest.answer().version())
                 .min(Comparator.comparingLong(op -> op.answer().version()))
-                .orElse(due);
+                .orElse(earliest);
     }
 
     /**
      * Removes from {@code keys} those that the last step of a partial linearization wrote, and returns whether there
      * were any.
      */
-    private static boolean explains(Order order, Set<String> keys) {
-        Map<String, TxnModel.Cell> before = order.before.place.state.cells();
-        Map<String, TxnModel.Cell> after = order.place.state.cells();
+    private static boolean removeKeysWrittenByLastStep(PartialLinearization prefix, Set<String> keys) {
+        Map<String, TxnModel.KeyState> before = prefix.parent.searchState.state.keyStates();
+        Map<String, TxnModel.KeyState> after = prefix.searchState.state.keyStates();
         return keys.removeIf(key -> !Objects.equals(before.get(key), after.get(key)));
     }
 
-    private String held(String key, TxnOperation stuck) {
-        TxnModel.Cell cell = longest.place.state.cells().get(key);
-        if (cell == null) {
-            return TxnOperation.name(key) + " is missing";
+    private String describeKeyState(String key, TxnOperation blocked) {
+        TxnModel.KeyState keyState = longest.searchState.state.keyStates().get(key);
+        if (keyState == null) {
+            return TxnOperation.stripTag(key) + " is missing";
         }
-        long leftMs = (cell.earliestEndNs() - stuck.endNs()) / 1_000_000;
-        String end = cell.earliestEndNs() == TxnModel.NEVER
+        long remainingMs = (keyState.earliestExpiryNs() - blocked.endNs()) / 1_000_000;
+        String ttlText = keyState.earliestExpiryNs() == TxnModel.NEVER
                 ? ""
-                : cell.earliestEndNs() > stuck.endNs() ? " for at least " + leftMs + " ms more" : " or has ended";
-        String version = cell.version() == Operation.NOT_TOLD ? "" : " v" + cell.version();
-        return TxnOperation.name(key) + " is \"" + cell.value() + "\"" + version + end;
+                : keyState.earliestExpiryNs() > blocked.endNs()
+                        ? " for at least " + remainingMs + " ms more"
+                        : " or has ended";
+        String version = keyState.version() == Operation.NOT_TOLD ? "" : " v" + keyState.version();
+        return TxnOperation.stripTag(key) + " is \"" + keyState.value() + "\"" + version + ttlText;
     }
 }

@@ -39,12 +39,12 @@ public final class TxnWorkload {
      * The number of writes with an unknown outcome after which a hash tag is replaced by a new one, because each of
      * them can double the search space.
      */
-    private static final int UNKNOWN_WRITES = 6;
+    private static final int MAX_UNKNOWN_WRITES_PER_TAG = 6;
 
-    private static final Answer NOTHING_SEEN = new Answer(Outcome.READ, "", 0, 0);
+    private static final Answer NO_OBSERVATION = new Answer(Outcome.READ, "", 0, 0);
 
     private final String prefix;
-    private final int ttlMaxMs;
+    private final int maxTtlMs;
     private final LongSupplier clockNs;
     private final int[] unknownWrites;
     private final List<TxnOperation> operations = new ArrayList<>();
@@ -53,9 +53,9 @@ public final class TxnWorkload {
      * The last value that any client read or wrote for each key. Conditions are built from these, so that they often
      * hold.
      */
-    private final Map<String, Answer> seen = new HashMap<>();
+    private final Map<String, Answer> lastObserved = new HashMap<>();
 
-    private long values;
+    private long valueCounter;
 
     /**
      * Creates a workload that spreads its requests over {@code tags} hash tags.
@@ -65,9 +65,9 @@ public final class TxnWorkload {
      * @param maxTtlMs the maximum TTL; most TTLs are much shorter
      * @param clockNs a monotonic clock in nanoseconds
      */
-    public TxnWorkload(String prefix, int tags, int ttlMaxMs, LongSupplier clockNs) {
+    public TxnWorkload(String prefix, int tags, int maxTtlMs, LongSupplier clockNs) {
         this.prefix = prefix;
-        this.ttlMaxMs = ttlMaxMs;
+        this.maxTtlMs = maxTtlMs;
         this.clockNs = clockNs;
         this.unknownWrites = new int[tags];
     }
@@ -86,26 +86,26 @@ public final class TxnWorkload {
      * @param client a client that waits for writes to be acknowledged by a majority
      * @return a future that fails with a {@link KvException} if the request failed or received no response
      */
-    public CompletableFuture<TxnOperation> write(KvClient client, int process, RandomGenerator dice) {
-        int number = dice.nextInt(unknownWrites.length);
-        Draw draw = draw(number, dice);
+    public CompletableFuture<TxnOperation> write(KvClient client, int process, RandomGenerator random) {
+        int tagIndex = random.nextInt(unknownWrites.length);
+        RequestGenerator generator = newGenerator(tagIndex, random);
         CompletableFuture<TxnOperation> sent;
-        if (dice.nextInt(8) == 0) {
-            sent = sendPlain(client, process, draw);
+        if (random.nextInt(8) == 0) {
+            sent = sendNonTransactionalWrite(client, process, generator);
         } else {
-            Txn txn = draw.txn();
-            sent = record(process, null, txn, () -> client.txnAsync(txn, null));
+            Txn txn = generator.randomTxn();
+            sent = sendAndRecord(process, null, txn, () -> client.txnAsync(txn, null));
         }
         return sent.whenComplete((operation, thrown) -> {
-            if (thrown != null && isUnknown(thrown)) {
-                unsettled(number);
+            if (thrown != null && isOutcomeUnknown(thrown)) {
+                countUnknownWrite(tagIndex);
             }
         });
     }
 
     /** Returns a random key from those currently in use. */
-    public String anyKey(RandomGenerator dice) {
-        return tag(dice.nextInt(unknownWrites.length)) + NAMES.get(dice.nextInt(NAMES.size()));
+    public String anyKey(RandomGenerator random) {
+        return currentTag(random.nextInt(unknownWrites.length)) + NAMES.get(random.nextInt(NAMES.size()));
     }
 
     /**
@@ -114,136 +114,142 @@ public final class TxnWorkload {
      * @param client a client that performs linearizable reads
      */
     public CompletableFuture<TxnOperation> get(KvClient client, int process, String key) {
-        return record(process, key, null, () -> client.getAsync(TxnOperation.bytes(key)));
+        return sendAndRecord(process, key, null, () -> client.getAsync(TxnOperation.toBytes(key)));
     }
 
-    private synchronized Draw draw(int number, RandomGenerator dice) {
-        return new Draw(tag(number), "x" + ++values, dice);
+    private synchronized RequestGenerator newGenerator(int tagIndex, RandomGenerator random) {
+        return new RequestGenerator(currentTag(tagIndex), "x" + ++valueCounter, random);
     }
 
-    private synchronized String tag(int number) {
-        int life = unknownWrites[number] / UNKNOWN_WRITES;
-        return prefix + "{" + number + (life == 0 ? "" : "-" + life) + "}";
+    private synchronized String currentTag(int tagIndex) {
+        int generation = unknownWrites[tagIndex] / MAX_UNKNOWN_WRITES_PER_TAG;
+        return prefix + "{" + tagIndex + (generation == 0 ? "" : "-" + generation) + "}";
     }
 
-    private synchronized void unsettled(int number) {
-        unknownWrites[number]++;
+    private synchronized void countUnknownWrite(int tagIndex) {
+        unknownWrites[tagIndex]++;
     }
 
-    private synchronized Answer seen(byte[] key) {
-        return seen.getOrDefault(TxnOperation.text(key), NOTHING_SEEN);
+    private synchronized Answer lastObservation(byte[] key) {
+        return lastObserved.getOrDefault(TxnOperation.text(key), NO_OBSERVATION);
     }
 
     /**
      * Sends a non-transactional write, so that the write requests of older releases are also tested against keys with a
      * TTL. The write is recorded as the equivalent transaction.
      */
-    private CompletableFuture<TxnOperation> sendPlain(KvClient client, int process, Draw draw) {
-        byte[] key = draw.key("s");
-        byte[] value = draw.value;
-        long version = seen(key).version();
-        return switch (draw.dice.nextInt(4)) {
-            case 0 -> record(process, null, Txn.of(Write.put(key, value)), () -> client.putAsync(key, value));
-            case 1 -> record(process, null, Txn.of(Write.append(key, value)), () -> client.appendAsync(key, value));
+    private CompletableFuture<TxnOperation> sendNonTransactionalWrite(
+            KvClient client, int process, RequestGenerator generator) {
+        byte[] key = generator.key("s");
+        byte[] value = generator.value;
+        long version = lastObservation(key).version();
+        return switch (generator.random.nextInt(4)) {
+            case 0 -> sendAndRecord(process, null, Txn.of(Write.put(key, value)), () -> client.putAsync(key, value));
+            case 1 ->
+                sendAndRecord(process, null, Txn.of(Write.append(key, value)), () -> client.appendAsync(key, value));
             case 2 -> {
-                Txn same = Txn.when(Condition.exists(key)).then(Write.delete(key));
-                yield record(process, null, same, () -> client.deleteAsync(key));
+                Txn equivalent = Txn.when(Condition.exists(key)).then(Write.delete(key));
+                yield sendAndRecord(process, null, equivalent, () -> client.deleteAsync(key));
             }
             default -> {
-                Txn same = Txn.when(Condition.version(key, version)).then(Write.put(key, value));
-                yield record(process, null, same, () -> client.casAsync(key, version, value));
+                Txn equivalent = Txn.when(Condition.version(key, version)).then(Write.put(key, value));
+                yield sendAndRecord(process, null, equivalent, () -> client.casAsync(key, version, value));
             }
         };
     }
 
     /** Generates one random request for a given hash tag and unique value. */
-    private final class Draw {
+    private final class RequestGenerator {
         final String tag;
         final byte[] value;
-        final RandomGenerator dice;
+        final RandomGenerator random;
 
-        Draw(String tag, String value, RandomGenerator dice) {
+        RequestGenerator(String tag, String value, RandomGenerator random) {
             this.tag = tag;
-            this.value = TxnOperation.bytes(value);
-            this.dice = dice;
+            this.value = TxnOperation.toBytes(value);
+            this.random = random;
         }
 
         byte[] key(String name) {
-            return TxnOperation.bytes(tag + name);
+            return TxnOperation.toBytes(tag + name);
         }
 
-        long ttlMs() {
-            return 1L + dice.nextInt(Math.max(1, ttlMaxMs >> (2 * dice.nextInt(3))));
+        long randomTtlMs() {
+            return 1L + random.nextInt(Math.max(1, maxTtlMs >> (2 * random.nextInt(3))));
         }
 
-        Condition sameValue(byte[] key) {
-            return Condition.value(key, TxnOperation.bytes(seen(key).value()));
+        Condition valueUnchanged(byte[] key) {
+            return Condition.value(
+                    key, TxnOperation.toBytes(lastObservation(key).value()));
         }
 
-        Condition sameVersion(byte[] key) {
-            return Condition.version(key, seen(key).version());
+        Condition versionUnchanged(byte[] key) {
+            return Condition.version(key, lastObservation(key).version());
         }
 
-        Txn txn() {
-            return switch (dice.nextInt(4)) {
-                case 0 -> onLock(key(LOCK));
-                case 1 -> onPair(key("a"), key("b"));
-                case 2 -> onCounter(key("n"));
-                default -> onSession(key("s"));
+        Txn randomTxn() {
+            return switch (random.nextInt(4)) {
+                case 0 -> randomLockTxn(key(LOCK));
+                case 1 -> randomPairTxn(key("a"), key("b"));
+                case 2 -> randomCounterTxn(key("n"));
+                default -> randomSessionTxn(key("s"));
             };
         }
 
-        Txn onLock(byte[] lock) {
-            return switch (dice.nextInt(8)) {
-                case 0 -> Txn.when(sameValue(lock)).then(Write.delete(lock));
-                case 1 -> Txn.when(sameValue(lock)).then(Write.expire(lock, ttlMs()));
-                default -> Txn.when(Condition.absent(lock)).then(Write.put(lock, value, ttlMs()), count());
+        Txn randomLockTxn(byte[] lock) {
+            return switch (random.nextInt(8)) {
+                case 0 -> Txn.when(valueUnchanged(lock)).then(Write.delete(lock));
+                case 1 -> Txn.when(valueUnchanged(lock)).then(Write.expire(lock, randomTtlMs()));
+                default ->
+                    Txn.when(Condition.absent(lock)).then(Write.put(lock, value, randomTtlMs()), incrementCounter());
             };
         }
 
-        Txn onPair(byte[] a, byte[] b) {
-            Txn unchanged = Txn.when(sameVersion(a), sameValue(b));
-            return switch (dice.nextInt(6)) {
+        Txn randomPairTxn(byte[] a, byte[] b) {
+            Txn unchanged = Txn.when(versionUnchanged(a), valueUnchanged(b));
+            return switch (random.nextInt(6)) {
                 case 0 -> unchanged;
                 // The transaction is rejected after its first write if {@code b} does not hold an integer.
                 case 1 -> Txn.of(Write.put(a, value), Write.incr(b, 1));
                 case 2 -> Txn.of(Write.put(a, value), Write.put(b, value), Write.publish(key("news"), value));
                 case 3 -> {
-                    long ttlMs = ttlMs();
+                    long ttlMs = randomTtlMs();
                     yield Txn.of(Write.put(a, value, ttlMs), Write.put(b, value, ttlMs));
                 }
-                default -> unchanged.then(Write.put(a, value), count(), Write.put(b, value));
+                default -> unchanged.then(Write.put(a, value), incrementCounter(), Write.put(b, value));
             };
         }
 
-        Txn onCounter(byte[] counter) {
-            return dice.nextInt(8) == 0 ? Txn.of(count(), Write.expire(counter, ttlMs())) : Txn.of(count());
+        Txn randomCounterTxn(byte[] counter) {
+            return random.nextInt(8) == 0
+                    ? Txn.of(incrementCounter(), Write.expire(counter, randomTtlMs()))
+                    : Txn.of(incrementCounter());
         }
 
-        Write count() {
-            return Write.incr(key("n"), 1 + dice.nextInt(9));
+        Write incrementCounter() {
+            return Write.incr(key("n"), 1 + random.nextInt(9));
         }
 
-        Txn onSession(byte[] session) {
-            return switch (dice.nextInt(8)) {
+        Txn randomSessionTxn(byte[] session) {
+            return switch (random.nextInt(8)) {
                 case 0 -> Txn.of(Write.put(session, value, Txn.KEEP_TTL));
                 case 1 -> Txn.of(Write.append(session, value));
-                case 2 -> Txn.of(Write.expire(session, ttlMs()));
+                case 2 -> Txn.of(Write.expire(session, randomTtlMs()));
                 case 3 -> Txn.when(Condition.hasTtl(session)).then(Write.persist(session));
                 case 4 -> Txn.of(Write.delete(session));
-                default -> Txn.of(Write.put(session, value, ttlMs()));
+                default -> Txn.of(Write.put(session, value, randomTtlMs()));
             };
         }
     }
 
     // --- recording ---
 
-    private CompletableFuture<TxnOperation> record(
+    private CompletableFuture<TxnOperation> sendAndRecord(
             int process, String key, Txn txn, Supplier<CompletableFuture<Result>> send) {
-        int place = begin(process, key, txn);
+        int index = recordInvocation(process, key, txn);
         return send.get().handle((result, thrown) -> {
-            Answer answer = thrown == null ? answer(txn, result) : Answer.of(outcome(thrown));
-            TxnOperation operation = end(place, answer);
+            Answer answer = thrown == null ? toResponse(txn, result) : Answer.of(classifyFailure(thrown));
+            TxnOperation operation = recordCompletion(index, answer);
             if (thrown != null && answer.outcome() != Outcome.REFUSED) {
                 throw new CompletionException(KvClient.failure(thrown));
             }
@@ -251,30 +257,31 @@ public final class TxnWorkload {
         });
     }
 
-    private synchronized int begin(int process, String key, Txn txn) {
+    private synchronized int recordInvocation(int process, String key, Txn txn) {
         operations.add(
                 new TxnOperation(process, key, txn, clockNs.getAsLong(), Operation.OPEN, Answer.of(Outcome.UNKNOWN)));
         return operations.size() - 1;
     }
 
-    private synchronized TxnOperation end(int place, Answer answer) {
-        TxnOperation call = operations.get(place);
+    private synchronized TxnOperation recordCompletion(int index, Answer answer) {
+        TxnOperation call = operations.get(index);
         long endNs = answer.outcome() == Outcome.UNKNOWN ? Operation.OPEN : clockNs.getAsLong();
-        operations.set(place, new TxnOperation(call.process(), call.key(), call.txn(), call.startNs(), endNs, answer));
+        operations.set(index, new TxnOperation(call.process(), call.key(), call.txn(), call.startNs(), endNs, answer));
         if (answer.outcome() == Outcome.READ) {
-            seen.put(call.key(), answer.value() == null ? NOTHING_SEEN : answer);
+            lastObserved.put(call.key(), answer.value() == null ? NO_OBSERVATION : answer);
         } else if (answer.outcome() == Outcome.COMMITTED) {
             for (Write write : call.txn().writes()) {
                 if (write.action() == Txn.Action.PUT) {
                     String value = TxnOperation.text(write.value());
-                    seen.put(TxnOperation.text(write.key()), new Answer(Outcome.READ, value, answer.version(), 0));
+                    lastObserved.put(
+                            TxnOperation.text(write.key()), new Answer(Outcome.READ, value, answer.version(), 0));
                 }
             }
         }
-        return operations.get(place);
+        return operations.get(index);
     }
 
-    private static Answer answer(Txn txn, Result result) {
+    private static Answer toResponse(Txn txn, Result result) {
         if (txn == null) {
             String value = result.value() == null ? null : TxnOperation.text(result.value());
             return new Answer(Outcome.READ, value, result.version(), result.ttlMs());
@@ -282,18 +289,18 @@ public final class TxnWorkload {
         if (result.done()) {
             return new Answer(Outcome.COMMITTED, null, result.version(), result.sum());
         }
-        int place = result.response() instanceof Response.Unmet unmet ? unmet.condition() : 0;
-        return new Answer(Outcome.UNMET, null, result.version(), place);
+        int index = result.response() instanceof Response.Unmet unmet ? unmet.condition() : 0;
+        return new Answer(Outcome.UNMET, null, result.version(), index);
     }
 
-    private static Outcome outcome(Throwable thrown) {
-        if (isUnknown(thrown)) {
+    private static Outcome classifyFailure(Throwable thrown) {
+        if (isOutcomeUnknown(thrown)) {
             return Outcome.UNKNOWN;
         }
         return KvClient.failure(thrown).getMessage().contains(Txn.NO_INTEGER) ? Outcome.REFUSED : Outcome.FAILED;
     }
 
-    private static boolean isUnknown(Throwable thrown) {
+    private static boolean isOutcomeUnknown(Throwable thrown) {
         return KvClient.failure(thrown).outcome() == KvException.Outcome.UNKNOWN;
     }
 }

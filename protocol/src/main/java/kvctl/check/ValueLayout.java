@@ -13,7 +13,7 @@ import java.util.Set;
  * known yet.
  */
 record ValueLayout(boolean keyed, boolean versioned) {
-    private static final Set<String> VERSIONED = Set.of("value", "version");
+    private static final Set<String> VERSIONED_VALUE_FIELDS = Set.of("value", "version");
 
     /**
      * The {@code :value} field of an event, split into key, version and register value.
@@ -26,72 +26,76 @@ record ValueLayout(boolean keyed, boolean versioned) {
     /**
      * Infers the value layout from invocations, which must all agree. A null field means that there is no evidence yet.
      */
-    private static final class Votes {
+    private static final class LayoutDetector {
         private Boolean keyed;
         private Boolean versioned;
 
-        void call(Event event, Operation.Kind kind) throws HistoryFormatException {
-            Object value = given(event, kind);
+        void addInvocation(Event event, Operation.Kind kind) throws HistoryFormatException {
+            Object value = normalizedValue(event, kind);
             if (!event.has("key")) {
-                boolean hasKey = hasMore(event, kind, value) && ((List<?>) value).get(0) != null;
+                boolean hasKey = hasPrefix(event, kind, value) && ((List<?>) value).get(0) != null;
                 if (hasKey || value != null) {
-                    keyed = agree(event, keyed, hasKey);
+                    keyed = requireConsistent(event, keyed, hasKey);
                 }
                 value = hasKey ? ((List<?>) value).get(1) : value;
             }
             if (value != null) {
-                boolean hasVersion = hasMore(event, kind, value) && ((List<?>) value).get(0) == null;
-                versioned = agree(event, versioned, hasVersion);
+                boolean hasVersion = hasPrefix(event, kind, value) && ((List<?>) value).get(0) == null;
+                versioned = requireConsistent(event, versioned, hasVersion);
             }
         }
 
-        private static Boolean agree(Event event, Boolean before, boolean now) throws HistoryFormatException {
+        private static Boolean requireConsistent(Event event, Boolean before, boolean now)
+                throws HistoryFormatException {
             if (before != null && before != now) {
-                event.scalar(event.get("value"));
+                event.toScalarString(event.get("value"));
                 throw event.error("its :value has no key or version before it, unlike those of other events");
             }
             return now;
         }
     }
 
-    static ValueLayout of(List<Event> events) throws HistoryFormatException {
-        Votes votes = new Votes();
+    static ValueLayout detect(List<Event> events) throws HistoryFormatException {
+        LayoutDetector detector = new LayoutDetector();
         for (Event event : events) {
-            if (event.word("type").equals("invoke")) {
-                votes.call(event, EventHistory.kind(event));
+            if (event.requireKeyword("type").equals("invoke")) {
+                detector.addInvocation(event, EventHistory.parseKind(event));
             }
         }
-        ValueLayout shape = new ValueLayout(Boolean.TRUE.equals(votes.keyed), Boolean.TRUE.equals(votes.versioned));
-        boolean isTold = shape.isVersionToldByWrites(events) || events.stream().anyMatch(ValueLayout::isVersionNamed);
-        return new ValueLayout(shape.keyed, shape.versioned || isTold);
+        ValueLayout layout =
+                new ValueLayout(Boolean.TRUE.equals(detector.keyed), Boolean.TRUE.equals(detector.versioned));
+        boolean responsesHaveVersions =
+                layout.writesReportVersions(events) || events.stream().anyMatch(ValueLayout::hasVersionedValueMap);
+        return new ValueLayout(layout.keyed, layout.versioned || responsesHaveVersions);
     }
 
     /**
      * Returns whether the event's value is a map such as {@code {:value 7, :version 1}}, with or without a preceding
      * key.
      */
-    private static boolean isVersionNamed(Event event) {
+    private static boolean hasVersionedValueMap(Event event) {
         Object value = event.get("value");
         Object last = value instanceof List<?> pair && pair.size() == 2 ? pair.get(1) : value;
-        return last instanceof Map<?, ?> map && !named(map).isEmpty();
+        return last instanceof Map<?, ?> map && !versionedValueFields(map).isEmpty();
     }
 
     /**
      * Returns the entries of a map that has exactly the keys {@code value} and {@code version}, or an empty map for any
      * other map.
      */
-    private static Map<String, Object> named(Map<?, ?> map) {
+    private static Map<String, Object> versionedValueFields(Map<?, ?> map) {
         Map<String, Object> fields = new HashMap<>();
         map.forEach((name, value) -> fields.put(
-                Event.plain(String.valueOf(name)), value instanceof JsonReader.Field field ? field.value() : value));
-        return fields.keySet().equals(VERSIONED) ? fields : Map.of();
+                Event.normalizeKeyword(String.valueOf(name)),
+                value instanceof JsonReader.Field field ? field.value() : value));
+        return fields.keySet().equals(VERSIONED_VALUE_FIELDS) ? fields : Map.of();
     }
 
     /**
      * Returns the event's value, converting the flat CAS form {@code [key old new]} that some tools use to
      * {@code [key [old new]]}.
      */
-    private static Object given(Event event, Operation.Kind kind) {
+    private static Object normalizedValue(Event event, Operation.Kind kind) {
         Object value = event.get("value");
         boolean isFlat =
                 kind == Operation.Kind.CAS && !event.has("key") && value instanceof List<?> all && all.size() == 3;
@@ -102,11 +106,11 @@ record ValueLayout(boolean keyed, boolean versioned) {
      * Returns whether completed writes have the form {@code [version value]}, which is possible even if invocations
      * carry only the value. Reads are not examined, because a read that returned a list would look the same.
      */
-    private boolean isVersionToldByWrites(List<Event> events) throws HistoryFormatException {
+    private boolean writesReportVersions(List<Event> events) throws HistoryFormatException {
         for (Event event : events) {
-            if (event.word("type").equals("ok") && EventHistory.kind(event) == Operation.Kind.PUT) {
-                Object written = parts(event, Operation.Kind.PUT).value();
-                return hasMore(event, Operation.Kind.PUT, written) && ((List<?>) written).get(0) instanceof Long;
+            if (event.requireKeyword("type").equals("ok") && EventHistory.parseKind(event) == Operation.Kind.PUT) {
+                Object written = splitValue(event, Operation.Kind.PUT).value();
+                return hasPrefix(event, Operation.Kind.PUT, written) && ((List<?>) written).get(0) instanceof Long;
             }
         }
         return false;
@@ -116,28 +120,28 @@ record ValueLayout(boolean keyed, boolean versioned) {
      * Returns whether a value is a pair of a prefix (a key or version) and the actual value. The actual value of a
      * value-based CAS is itself a pair.
      */
-    private static boolean hasMore(Event event, Operation.Kind kind, Object value) {
+    private static boolean hasPrefix(Event event, Operation.Kind kind, Object value) {
         if (!(value instanceof List<?> pair) || pair.size() != 2) {
             return false;
         }
         return kind != Operation.Kind.CAS || event.has("expected-version") || pair.get(1) instanceof List<?>;
     }
 
-    Parts parts(Event event, Operation.Kind kind) {
+    Parts splitValue(Event event, Operation.Kind kind) {
         Object key = event.get("key");
         Object version = null;
-        Object value = given(event, kind);
-        if (keyed && !event.has("key") && hasMore(event, kind, value)) {
+        Object value = normalizedValue(event, kind);
+        if (keyed && !event.has("key") && hasPrefix(event, kind, value)) {
             key = ((List<?>) value).get(0);
             value = ((List<?>) value).get(1);
         }
-        if (versioned && hasMore(event, kind, value)) {
+        if (versioned && hasPrefix(event, kind, value)) {
             version = ((List<?>) value).get(0);
             value = ((List<?>) value).get(1);
         }
-        Map<String, Object> named = versioned && value instanceof Map<?, ?> map ? named(map) : Map.of();
-        if (!named.isEmpty()) {
-            return new Parts(key, named.get("version"), named.get("value"));
+        Map<String, Object> fields = versioned && value instanceof Map<?, ?> map ? versionedValueFields(map) : Map.of();
+        if (!fields.isEmpty()) {
+            return new Parts(key, fields.get("version"), fields.get("value"));
         }
         return new Parts(key, version, value);
     }

@@ -72,11 +72,11 @@ public record Verdict(
         return new Verdict(Kind.UNKNOWN, key, reason, List.of(), List.of(), false, Counts.NONE, false);
     }
 
-    Verdict with(Counts newCounts) {
+    Verdict withCounts(Counts newCounts) {
         return new Verdict(kind, key, reason, operations, window, anyStart, newCounts, stale);
     }
 
-    Verdict ofStaleReads() {
+    Verdict asStaleReadVerdict() {
         return new Verdict(kind, key, reason, operations, window, anyStart, counts, true);
     }
 

@@ -16,7 +16,7 @@ import java.util.TreeMap;
  */
 final class VersionOrderChecker {
     /** One version of the key: the write that created it, its value and the operations that observed it. */
-    private static final class Span {
+    private static final class VersionEntry {
         /**
          * The write that created this version, or null if the version was observed but its write has yet to be found
          * among the indeterminate writes.
@@ -28,12 +28,13 @@ final class VersionOrderChecker {
         long earliestNs = Long.MIN_VALUE;
     }
 
-    private static final String DIFFERENT = "the value that was read is not the one that this version holds";
+    private static final String VALUE_MISMATCH_REASON =
+            "the value that was read is not the one that this version holds";
 
     private final String key;
-    private final TreeMap<Long, Span> spans = new TreeMap<>();
-    private final List<Operation> unknown = new ArrayList<>();
-    private final List<Operation> missing = new ArrayList<>();
+    private final TreeMap<Long, VersionEntry> versions = new TreeMap<>();
+    private final List<Operation> indeterminate = new ArrayList<>();
+    private final List<Operation> missingKeyReads = new ArrayList<>();
 
     VersionOrderChecker(String key) {
         this.key = key;
@@ -42,62 +43,63 @@ final class VersionOrderChecker {
     /** Checks the operations of one key by version order. Returns null if the check is inconclusive. */
     static Verdict check(String key, List<Operation> operations) {
         for (Operation op : operations) {
-            if (op.done() && op.version() == Operation.NOT_TOLD) {
+            if (op.isDone() && op.version() == Operation.NOT_TOLD) {
                 return null;
             }
         }
-        VersionOrderChecker check = new VersionOrderChecker(key);
-        Verdict verdict = check.sort(operations);
+        VersionOrderChecker checker = new VersionOrderChecker(key);
+        Verdict verdict = checker.groupByVersion(operations);
         if (verdict.equals(Verdict.OK)) {
-            verdict = check.compare();
+            verdict = checker.checkReadsAgree();
         }
         if (verdict.equals(Verdict.OK)) {
-            verdict = check.time(false);
+            verdict = checker.checkRealTimeOrder(false);
         }
-        boolean mayVanish = check.unknown.stream().anyMatch(op -> op.kind() == Operation.Kind.DELETE);
-        if (verdict.equals(Verdict.OK) && !mayVanish) {
-            verdict = check.findMissing();
+        boolean hasIndeterminateDelete =
+                checker.indeterminate.stream().anyMatch(op -> op.kind() == Operation.Kind.DELETE);
+        if (verdict.equals(Verdict.OK) && !hasIndeterminateDelete) {
+            verdict = checker.checkMissingKeyReads();
         }
         if (!verdict.equals(Verdict.OK)) {
             return verdict;
         }
-        boolean guessed = !check.unknown.isEmpty();
-        verdict = check.follow();
+        boolean hasIndeterminateWrites = !checker.indeterminate.isEmpty();
+        verdict = checker.replayWrites();
         if (verdict.equals(Verdict.OK)) {
-            verdict = check.time(true);
+            verdict = checker.checkRealTimeOrder(true);
         }
         if (verdict.equals(Verdict.OK)) {
-            return check.findMissing().equals(Verdict.OK) ? Verdict.OK : null;
+            return checker.checkMissingKeyReads().equals(Verdict.OK) ? Verdict.OK : null;
         }
-        return guessed ? null : verdict;
+        return hasIndeterminateWrites ? null : verdict;
     }
 
     /** Checks that the key held each observed value at some time, however long ago. Real-time order is ignored. */
-    static Verdict existed(String key, List<Operation> operations) {
-        VersionOrderChecker check = new VersionOrderChecker(key);
-        Verdict verdict = check.sort(operations);
+    static Verdict checkValuesExisted(String key, List<Operation> operations) {
+        VersionOrderChecker checker = new VersionOrderChecker(key);
+        Verdict verdict = checker.groupByVersion(operations);
         if (verdict.equals(Verdict.OK)) {
-            verdict = check.compare();
+            verdict = checker.checkReadsAgree();
         }
         if (!verdict.equals(Verdict.OK)) {
             return verdict;
         }
-        return check.unknown.isEmpty() ? check.follow() : check.findWriters();
+        return checker.indeterminate.isEmpty() ? checker.replayWrites() : checker.checkVersionsHaveWriters();
     }
 
     /** Checks that each observed version without a known write can have been created by an indeterminate write. */
-    private Verdict findWriters() {
-        for (Span span : spans.values()) {
-            for (Operation reader : span.write == null ? span.readers : List.<Operation>of()) {
-                String seen = reader.value();
-                boolean written = seen == null
-                        || unknown.stream()
+    private Verdict checkVersionsHaveWriters() {
+        for (VersionEntry versionEntry : versions.values()) {
+            for (Operation reader : versionEntry.write == null ? versionEntry.readers : List.<Operation>of()) {
+                String observedValue = reader.value();
+                boolean written = observedValue == null
+                        || indeterminate.stream()
                                 .filter(write -> write.argument() != null)
                                 .anyMatch(write -> write.kind() == Operation.Kind.APPEND
-                                        ? seen.endsWith(write.argument())
-                                        : seen.equals(write.argument()));
+                                        ? observedValue.endsWith(write.argument())
+                                        : observedValue.equals(write.argument()));
                 if (!written) {
-                    return bad("nobody wrote the value that was read", reader);
+                    return violation("nobody wrote the value that was read", reader);
                 }
             }
         }
@@ -105,27 +107,30 @@ final class VersionOrderChecker {
     }
 
     /** Groups the completed operations by the version that they wrote or observed. */
-    private Verdict sort(List<Operation> operations) {
-        spans.put(0L, new Span());
+    private Verdict groupByVersion(List<Operation> operations) {
+        versions.put(0L, new VersionEntry());
         for (Operation op : operations) {
-            if (!op.done()) {
-                unknown.add(op);
+            if (!op.isDone()) {
+                indeterminate.add(op);
             } else if (op.effective()) {
-                Span span = spans.computeIfAbsent(op.version(), version -> new Span());
-                if (op.version() <= 0 || span.write != null) {
-                    return bad("two writes got the same version", op, span.write == null ? op : span.write);
+                VersionEntry versionEntry = versions.computeIfAbsent(op.version(), version -> new VersionEntry());
+                if (op.version() <= 0 || versionEntry.write != null) {
+                    return violation(
+                            "two writes got the same version",
+                            op,
+                            versionEntry.write == null ? op : versionEntry.write);
                 }
-                span.write = op;
+                versionEntry.write = op;
             } else if (op.version() == 0) {
-                missing.add(op);
+                missingKeyReads.add(op);
                 if (op.value() != null) {
-                    return bad("a value was read, but with version 0", op);
+                    return violation("a value was read, but with version 0", op);
                 }
                 if (op.kind() == Operation.Kind.CAS && op.call().expectedVersion() == 0) {
-                    return bad("a cas for a missing key found no key, but changed nothing", op);
+                    return violation("a cas for a missing key found no key, but changed nothing", op);
                 }
             } else {
-                spans.computeIfAbsent(op.version(), version -> new Span())
+                versions.computeIfAbsent(op.version(), version -> new VersionEntry())
                         .readers
                         .add(op);
             }
@@ -137,33 +142,34 @@ final class VersionOrderChecker {
      * Replays the writes in version order against the register model, and compares the resulting values with those that
      * were read.
      */
-    private Verdict follow() {
+    private Verdict replayWrites() {
         long version = 0;
-        Span before = spans.get(0L);
-        if (!before.readers.isEmpty()) {
-            return bad("version 0 was read", before.readers.get(0));
+        VersionEntry previous = versions.get(0L);
+        if (!previous.readers.isEmpty()) {
+            return violation("version 0 was read", previous.readers.get(0));
         }
-        for (Map.Entry<Long, Span> entry : spans.tailMap(0L, false).entrySet()) {
-            Span span = entry.getValue();
-            if (span.write == null) {
-                span.write = writerOf(span, before, version);
-                if (span.write == null) {
-                    return bad("nobody wrote version " + entry.getKey(), span.readers.get(0));
+        for (Map.Entry<Long, VersionEntry> entry : versions.tailMap(0L, false).entrySet()) {
+            VersionEntry versionEntry = entry.getValue();
+            if (versionEntry.write == null) {
+                versionEntry.write = findUniqueWriter(versionEntry, previous, version);
+                if (versionEntry.write == null) {
+                    return violation("nobody wrote version " + entry.getKey(), versionEntry.readers.get(0));
                 }
             }
-            if (!fits(span.write, before, version)) {
-                return bad("the write found version " + version + " and should not have succeeded", span.write);
+            if (!canTakeEffect(versionEntry.write, previous, version)) {
+                return violation(
+                        "the write found version " + version + " and should not have succeeded", versionEntry.write);
             }
-            span.value = valueAfter(span.write, before);
-            for (Operation reader : span.readers) {
-                if (!saw(reader, span.value)) {
-                    return bad(DIFFERENT, span.write, reader);
+            versionEntry.value = valueAfter(versionEntry.write, previous);
+            for (Operation reader : versionEntry.readers) {
+                if (!canHaveObserved(reader, versionEntry.value)) {
+                    return violation(VALUE_MISMATCH_REASON, versionEntry.write, reader);
                 }
             }
             // Release the previous value; otherwise memory use is quadratic in the length of a value that is built by
             // appends.
-            before.value = null;
-            before = span;
+            previous.value = null;
+            previous = versionEntry;
             version = entry.getKey();
         }
         return Verdict.OK;
@@ -173,17 +179,20 @@ final class VersionOrderChecker {
      * Checks that the responses for each version agree with each other and with its write. These violations hold
      * regardless of the indeterminate writes.
      */
-    private Verdict compare() {
-        for (Span span : spans.values()) {
-            String value =
-                    span.write == null || span.write.kind() == Operation.Kind.APPEND ? null : span.write.argument();
-            Operation first = value == null ? null : span.write;
-            for (Operation reader : span.readers) {
-                boolean found = span.write == null
-                        || span.write.kind() != Operation.Kind.DELETE
-                                && (reader.value() == null || reader.value().endsWith(span.write.argument()));
-                if (!found || !saw(reader, value == null ? reader.value() : value)) {
-                    return first == null ? bad(DIFFERENT, reader) : bad(DIFFERENT, first, reader);
+    private Verdict checkReadsAgree() {
+        for (VersionEntry versionEntry : versions.values()) {
+            String value = versionEntry.write == null || versionEntry.write.kind() == Operation.Kind.APPEND
+                    ? null
+                    : versionEntry.write.argument();
+            Operation first = value == null ? null : versionEntry.write;
+            for (Operation reader : versionEntry.readers) {
+                boolean found = versionEntry.write == null
+                        || versionEntry.write.kind() != Operation.Kind.DELETE
+                                && (reader.value() == null || reader.value().endsWith(versionEntry.write.argument()));
+                if (!found || !canHaveObserved(reader, value == null ? reader.value() : value)) {
+                    return first == null
+                            ? violation(VALUE_MISMATCH_REASON, reader)
+                            : violation(VALUE_MISMATCH_REASON, first, reader);
                 }
                 if (value == null && reader.value() != null) {
                     value = reader.value();
@@ -200,35 +209,36 @@ final class VersionOrderChecker {
      * completed before the read was invoked. Then no two of the reads violate real-time order, because a read that
      * completed before another was invoked never gets a later position.
      */
-    private Verdict findMissing() {
+    private Verdict checkMissingKeyReads() {
         // Maps the earliest start of each period in which the key is missing to the operation whose response is the
         // latest end of that period.
         TreeMap<Long, Operation> absent = new TreeMap<>();
-        Operation soonest = null; // The operation that completed first among all those on later versions.
-        for (Span span : spans.descendingMap().values()) {
-            boolean leavesNone =
-                    span.write == null ? span.readers.isEmpty() : span.write.kind() == Operation.Kind.DELETE;
-            if (leavesNone && !absent.containsKey(span.earliestNs)) {
-                absent.put(span.earliestNs, soonest);
+        Operation firstCompleted = null; // The operation that completed first among all those on later versions.
+        for (VersionEntry versionEntry : versions.descendingMap().values()) {
+            boolean isKeyAbsent = versionEntry.write == null
+                    ? versionEntry.readers.isEmpty()
+                    : versionEntry.write.kind() == Operation.Kind.DELETE;
+            if (isKeyAbsent && !absent.containsKey(versionEntry.earliestNs)) {
+                absent.put(versionEntry.earliestNs, firstCompleted);
             }
-            soonest = sooner(soonest, span.write);
-            for (Operation reader : span.readers) {
-                soonest = sooner(soonest, reader);
+            firstCompleted = earlierCompleted(firstCompleted, versionEntry.write);
+            for (Operation reader : versionEntry.readers) {
+                firstCompleted = earlierCompleted(firstCompleted, reader);
             }
         }
-        for (Operation op : missing) {
+        for (Operation op : missingKeyReads) {
             Map.Entry<Long, Operation> last = absent.floorEntry(op.endNs());
             if (last == null) {
-                return bad("the key was missing before anybody deleted it", op);
+                return violation("the key was missing before anybody deleted it", op);
             }
             if (last.getValue() != null && last.getValue().endNs() < op.startNs()) {
-                return bad("the key does not exist, but nobody deleted it", last.getValue(), op);
+                return violation("the key does not exist, but nobody deleted it", last.getValue(), op);
             }
         }
         return Verdict.OK;
     }
 
-    private static Operation sooner(Operation one, Operation other) {
+    private static Operation earlierCompleted(Operation one, Operation other) {
         return one == null || other != null && other.endNs() < one.endNs() ? other : one;
     }
 
@@ -236,7 +246,7 @@ final class VersionOrderChecker {
      * Returns whether the response of an operation that observed a version (a get, or a CAS or delete that changed
      * nothing) is consistent with {@code value}.
      */
-    private static boolean saw(Operation reader, String value) {
+    private static boolean canHaveObserved(Operation reader, String value) {
         return switch (reader.kind()) {
             case GET -> value != null && value.equals(reader.value());
             case CAS ->
@@ -247,22 +257,22 @@ final class VersionOrderChecker {
         };
     }
 
-    private static boolean fits(Operation write, Span before, long version) {
+    private static boolean canTakeEffect(Operation write, VersionEntry previous, long version) {
         return switch (write.kind()) {
             case PUT, APPEND -> true;
-            case DELETE -> before.value != null;
+            case DELETE -> previous.value != null;
             case CAS ->
                 write.expectsValue()
-                        ? write.call().expectedValue().equals(before.value)
-                        : write.call().expectedVersion() == (before.value == null ? 0 : version);
+                        ? write.call().expectedValue().equals(previous.value)
+                        : write.call().expectedVersion() == (previous.value == null ? 0 : version);
             case GET -> false;
         };
     }
 
-    private static String valueAfter(Operation write, Span before) {
+    private static String valueAfter(Operation write, VersionEntry previous) {
         return switch (write.kind()) {
             case DELETE -> null;
-            case APPEND -> before.value == null ? write.argument() : before.value + write.argument();
+            case APPEND -> previous.value == null ? write.argument() : previous.value + write.argument();
             default -> write.argument();
         };
     }
@@ -271,22 +281,24 @@ final class VersionOrderChecker {
      * Returns the only indeterminate write that can have produced the value read at a version, or null if there is none
      * or more than one.
      */
-    private Operation writerOf(Span span, Span before, long version) {
-        String seen = null;
-        for (Operation reader : span.readers) {
-            seen = reader.kind() == Operation.Kind.GET ? reader.value() : seen;
+    private Operation findUniqueWriter(VersionEntry versionEntry, VersionEntry previous, long version) {
+        String observedValue = null;
+        for (Operation reader : versionEntry.readers) {
+            observedValue = reader.kind() == Operation.Kind.GET ? reader.value() : observedValue;
         }
-        Operation only = null;
-        for (Operation write : unknown) {
-            if (seen != null && fits(write, before, version) && seen.equals(valueAfter(write, before))) {
-                if (only != null) {
+        Operation match = null;
+        for (Operation write : indeterminate) {
+            if (observedValue != null
+                    && canTakeEffect(write, previous, version)
+                    && observedValue.equals(valueAfter(write, previous))) {
+                if (match != null) {
                     return null;
                 }
-                only = write;
+                match = write;
             }
         }
-        unknown.remove(only);
-        return only;
+        indeterminate.remove(match);
+        return match;
     }
 
     /**
@@ -295,37 +307,40 @@ final class VersionOrderChecker {
      *
      * @param includeInferredWrites whether to include the indeterminate writes that were matched to a version
      */
-    private Verdict time(boolean guesses) {
-        long lowNs = Long.MIN_VALUE;
+    private Verdict checkRealTimeOrder(boolean includeInferredWrites) {
+        long lowerBoundNs = Long.MIN_VALUE;
         Operation cause = null;
-        for (Span span : spans.values()) {
-            if (span.write != null && (guesses || span.write.done())) {
-                if (span.write.startNs() > lowNs) {
-                    lowNs = span.write.startNs();
-                    cause = span.write;
+        for (VersionEntry versionEntry : versions.values()) {
+            if (versionEntry.write != null && (includeInferredWrites || versionEntry.write.isDone())) {
+                if (versionEntry.write.startNs() > lowerBoundNs) {
+                    lowerBoundNs = versionEntry.write.startNs();
+                    cause = versionEntry.write;
                 }
-                if (span.write.done() && span.write.endNs() < lowNs) {
-                    return bad("the later version was written before the earlier one was requested", cause, span.write);
+                if (versionEntry.write.isDone() && versionEntry.write.endNs() < lowerBoundNs) {
+                    return violation(
+                            "the later version was written before the earlier one was requested",
+                            cause,
+                            versionEntry.write);
                 }
             }
-            span.earliestNs = lowNs;
+            versionEntry.earliestNs = lowerBoundNs;
             Operation last = null;
-            for (Operation reader : span.readers) {
-                if (reader.endNs() < lowNs) {
-                    return bad("the version was read before it could exist", cause, reader);
+            for (Operation reader : versionEntry.readers) {
+                if (reader.endNs() < lowerBoundNs) {
+                    return violation("the version was read before it could exist", cause, reader);
                 }
                 last = last == null || reader.startNs() > last.startNs() ? reader : last;
             }
-            if (last != null && last.startNs() > lowNs) {
-                lowNs = last.startNs();
+            if (last != null && last.startNs() > lowerBoundNs) {
+                lowerBoundNs = last.startNs();
                 cause = last;
             }
         }
         return Verdict.OK;
     }
 
-    private Verdict bad(String reason, Operation... operations) {
-        List<Operation> shown = List.of(operations);
-        return Verdict.violated(key, reason + ": " + shown.get(shown.size() - 1), shown);
+    private Verdict violation(String reason, Operation... operations) {
+        List<Operation> counterexample = List.of(operations);
+        return Verdict.violated(key, reason + ": " + counterexample.get(counterexample.size() - 1), counterexample);
     }
 }

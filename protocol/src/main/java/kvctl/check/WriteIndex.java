@@ -13,24 +13,24 @@ import java.util.TreeSet;
  */
 final class WriteIndex {
     /** The writes that replace the entire value, keyed by that value. Each list is sorted by invocation time. */
-    private final Map<String, List<Operation>> whole = new HashMap<>();
+    private final Map<String, List<Operation>> overwritesByValue = new HashMap<>();
 
-    private final Map<String, List<Operation>> appended = new HashMap<>();
-    private final TreeSet<Integer> appendedLengths = new TreeSet<>();
+    private final Map<String, List<Operation>> appendsBySuffix = new HashMap<>();
+    private final TreeSet<Integer> suffixLengths = new TreeSet<>();
 
     WriteIndex(List<Operation> operations) {
         operations.stream()
-                .filter(op -> op.effective() || !op.done())
+                .filter(op -> op.effective() || !op.isDone())
                 .sorted(Comparator.comparingLong(Operation::startNs))
                 .forEach(this::add);
     }
 
     private void add(Operation op) {
-        boolean appends = op.kind() == Operation.Kind.APPEND;
-        Map<String, List<Operation>> same = appends ? appended : whole;
-        same.computeIfAbsent(op.argument(), value -> new ArrayList<>(1)).add(op);
-        if (appends) {
-            appendedLengths.add(op.argument().length());
+        boolean isAppend = op.kind() == Operation.Kind.APPEND;
+        Map<String, List<Operation>> index = isAppend ? appendsBySuffix : overwritesByValue;
+        index.computeIfAbsent(op.argument(), value -> new ArrayList<>(1)).add(op);
+        if (isAppend) {
+            suffixLengths.add(op.argument().length());
         }
     }
 
@@ -38,13 +38,13 @@ final class WriteIndex {
      * Returns all writes that can have been the last one to produce {@code value}, as lists that are each sorted by
      * invocation time.
      */
-    List<List<Operation>> of(String value) {
+    List<List<Operation>> findCandidates(String value) {
         List<List<Operation>> found = new ArrayList<>(1);
-        if (whole.containsKey(value)) {
-            found.add(whole.get(value));
+        if (overwritesByValue.containsKey(value)) {
+            found.add(overwritesByValue.get(value));
         }
-        for (int length : value == null ? List.<Integer>of() : appendedLengths.headSet(value.length(), true)) {
-            List<Operation> appends = appended.get(value.substring(value.length() - length));
+        for (int length : value == null ? List.<Integer>of() : suffixLengths.headSet(value.length(), true)) {
+            List<Operation> appends = appendsBySuffix.get(value.substring(value.length() - length));
             if (appends != null) {
                 found.add(appends);
             }
@@ -53,8 +53,8 @@ final class WriteIndex {
     }
 
     /** Returns the only write that can have produced {@code value}, or null if there is none or more than one. */
-    Operation only(String value) {
-        List<List<Operation>> found = of(value);
+    Operation findUniqueWriter(String value) {
+        List<List<Operation>> found = findCandidates(value);
         return found.size() == 1 && found.get(0).size() == 1 ? found.get(0).get(0) : null;
     }
 }

@@ -21,18 +21,18 @@ final class Call implements Runnable {
     static final int NO_GROUP = -1;
 
     /** The group id of a call whose shard has no owner. The call waits until a group owns the shard. */
-    static final int NOBODY = -2;
+    static final int NO_OWNER = -2;
 
     /** The lifecycle state of a call. */
     enum State {
         /** The call has not been admitted yet, because too many other calls are in flight. */
         QUEUED,
         /** The call is waiting for the client to receive its first shard map. */
-        NO_MAP,
+        AWAITING_MAP,
         /** The write is waiting because its session's window of sequence numbers is full. */
-        WINDOW,
+        AWAITING_WINDOW,
         /** The call is waiting for a connection to open. */
-        PARKED,
+        AWAITING_CONNECTION,
         /** The request has been sent at least once, and at least one response may still arrive. */
         SENT,
         /** The call is waiting for its retry delay to pass. */
@@ -61,36 +61,36 @@ final class Call implements Runnable {
         }
     }
 
-    final String verb;
+    final String operationName;
 
     /** The key that is used for routing and in error messages, or null if the request has no key. */
     final byte[] key;
 
-    final int fixedShard;
-    final int fixedGroup;
+    final int pinnedShardId;
+    final int pinnedGroupId;
 
     /** The address of the only node that may respond, or null if the call is not pinned to an address. */
-    final String fixedAddress;
+    final String pinnedAddress;
 
     /** The id of the only node that may respond, or 0 if the call is not pinned to a node id. */
-    final int fixedNode;
+    final int pinnedNodeId;
 
-    final boolean write;
+    final boolean isWrite;
 
     /**
      * Whether this is a configuration change, which has no session tag. Once sent it may take effect, and every retry
      * carries the same id.
      */
-    final boolean change;
+    final boolean isConfigChange;
 
     /** The consistency options of a read that overrides the cluster's default; otherwise null. */
     final Reads reads;
 
     private final Ack ack;
-    private final Function<Request.Tag, Request> intent;
+    private final Function<Request.Tag, Request> requestFactory;
     final CompletableFuture<Result> future = new CompletableFuture<>();
     final long timeoutMs;
-    final SharedDeadline task;
+    final SharedDeadline sharedDeadline;
 
     private final Dispatcher dispatcher;
 
@@ -99,10 +99,10 @@ final class Call implements Runnable {
     long deadlineMs;
 
     /** The time at which the dispatcher next processes this call, unless a response or another event arrives first. */
-    long nextMs;
+    long nextCheckMs;
 
     /** The index of this call in the dispatcher's list of active calls, or -1 if it has not been admitted. */
-    int slot = -1;
+    int activeIndex = -1;
 
     int shardId = -1;
     int groupId = NO_GROUP;
@@ -111,13 +111,13 @@ final class Call implements Runnable {
     Request request;
 
     /** The client's watermark for the shard when this call was first sent. A read must not return older data. */
-    Seen seen;
+    Seen watermark;
 
     /** Whether the caller supplied the request id, in which case the write may already have been sent earlier. */
-    boolean repeated;
+    boolean hasCallerRequestId;
 
     /** Whether the cluster runs an external program, which cannot be queried for the outcome of an earlier write. */
-    boolean toProgram;
+    boolean targetsExternalProgram;
 
     /** Whether the client issued this call itself to refresh the shard map. Such calls are invisible to the user. */
     boolean internal;
@@ -126,52 +126,52 @@ final class Call implements Runnable {
      * The number of attempts of a write or configuration change that have not been definitely rejected. If the call
      * fails while this is positive, its outcome is unknown.
      */
-    int exposed;
+    int inDoubtAttempts;
 
     int attempts;
     int backoffs;
-    int hops;
-    int rotation;
+    int immediateRetries;
+    int roundRobinIndex;
 
     /** The number of WRONG_GROUP rejections that this call has received since its shard last changed owner. */
-    int wrongGroups;
+    int wrongGroupCount;
 
     /** Whether the call is routed to the target group of a shard migration instead of the shard's current owner. */
-    boolean atTarget;
+    boolean useMigrationTarget;
 
-    NodeLink parkedAt;
-    final List<Attempt> open = new ArrayList<>(1);
+    NodeLink awaitedLink;
+    final List<Attempt> pendingAttempts = new ArrayList<>(1);
 
     /**
      * The number of replicas whose data was too stale for this read. It is reset when the read backs off to start a new
      * round.
      */
-    int tooOld;
+    int staleReplicaCount;
 
     /** The text of the latest rejection, for the error message if the call times out; null if there has been none. */
-    String lastRefusal;
+    String lastRejection;
 
-    Response.Code lastCode;
+    Response.Code lastRejectionCode;
 
     Call(Dispatcher dispatcher, Builder builder) {
         this.dispatcher = dispatcher;
-        this.verb = builder.verb;
+        this.operationName = builder.operationName;
         this.key = builder.key;
-        this.fixedShard = builder.shardId;
-        this.fixedGroup = builder.groupId;
-        this.fixedNode = builder.nodeId;
-        this.fixedAddress = builder.address;
-        this.write = builder.write;
-        this.change = builder.change;
+        this.pinnedShardId = builder.shardId;
+        this.pinnedGroupId = builder.groupId;
+        this.pinnedNodeId = builder.nodeId;
+        this.pinnedAddress = builder.address;
+        this.isWrite = builder.isWrite;
+        this.isConfigChange = builder.isConfigChange;
         this.reads = builder.reads;
         this.ack = builder.ack;
-        this.intent = builder.intent;
+        this.requestFactory = builder.requestFactory;
         this.timeoutMs = builder.timeoutMs;
-        this.task = builder.task;
+        this.sharedDeadline = builder.sharedDeadline;
         if (builder.requestId != null) {
-            this.tag = builder.requestId.tag();
-            this.repeated = true;
-            this.exposed = 1;
+            this.tag = builder.requestId.toTag();
+            this.hasCallerRequestId = true;
+            this.inDoubtAttempts = 1;
         }
     }
 
@@ -179,17 +179,19 @@ final class Call implements Runnable {
      * Returns the name of a transaction for error messages: the action of its write if it has exactly one, otherwise
      * "txn".
      */
-    static String verb(Txn txn) {
+    static String operationName(Txn txn) {
         return txn.writes().size() == 1 ? txn.writes().get(0).action().name().toLowerCase(Locale.ROOT) : "txn";
     }
 
-    static String verb(Change change) {
-        if (change instanceof Change.Place || change instanceof Change.Spread) {
+    static String operationName(Change isConfigChange) {
+        if (isConfigChange instanceof Change.Place || isConfigChange instanceof Change.Spread) {
             return "change of replicas";
-        } else if (change instanceof Change.AddNode || change instanceof Change.RemoveNode) {
+        } else if (isConfigChange instanceof Change.AddNode || isConfigChange instanceof Change.RemoveNode) {
             return "change of nodes";
         }
-        return change instanceof Change.Join ? "join" : change instanceof Change.Leave ? "leave" : "move";
+        return isConfigChange instanceof Change.Join
+                ? "join"
+                : isConfigChange instanceof Change.Leave ? "leave" : "move";
     }
 
     /** Submits this call to the dispatcher. Runs on the transport's event loop. */
@@ -202,40 +204,40 @@ final class Call implements Runnable {
      * Builds the protocol request and records the client's current watermark for the shard. A write must already have
      * its tag.
      */
-    void word(Seen seenBefore) {
-        seen = seenBefore;
-        request = intent.apply(tag);
+    void buildRequest(Seen currentWatermark) {
+        watermark = currentWatermark;
+        request = requestFactory.apply(tag);
         if (reads != null) {
-            request = new Request.ReadAs(request, reads.freshness(seen.version()));
+            request = new Request.ReadAs(request, reads.toFreshness(watermark.version()));
         } else if (ack != null && request.op() != Op.CAS && request instanceof Request.Write plain) {
             request = new Request.AckBy(plain, ack);
         }
     }
 
     /** Removes this call from the queue of the connection that it is waiting for, if any. */
-    void unpark() {
-        if (parkedAt != null) {
-            parkedAt.parked.remove(this);
-            parkedAt = null;
+    void stopAwaitingConnection() {
+        if (awaitedLink != null) {
+            awaitedLink.unsentCalls.remove(this);
+            awaitedLink = null;
         }
     }
 
     /** Returns whether any replica, not only the leader, may serve this read. */
-    boolean anyReplica() {
-        return reads != null && reads.here();
+    boolean allowsAnyReplica() {
+        return reads != null && reads.allowsFollowerReads();
     }
 
-    boolean fixed() {
-        return fixedNode != 0 || fixedAddress != null;
+    boolean isPinnedToNode() {
+        return pinnedNodeId != 0 || pinnedAddress != null;
     }
 
     /**
      * Returns whether this call is awaiting a response from the node for the group that the call is currently routed
      * to.
      */
-    boolean hasOpenAttemptAt(NodeLink node) {
-        for (int i = 0; i < open.size(); i++) {
-            if (open.get(i).node == node && open.get(i).groupId == groupId) {
+    boolean hasPendingAttemptAt(NodeLink node) {
+        for (int i = 0; i < pendingAttempts.size(); i++) {
+            if (pendingAttempts.get(i).node == node && pendingAttempts.get(i).groupId == groupId) {
                 return true;
             }
         }
@@ -244,15 +246,15 @@ final class Call implements Runnable {
 
     /** Collects the request, destination and options of a new call. Fields that are not set keep their defaults. */
     static final class Builder {
-        final String verb;
-        final Function<Request.Tag, Request> intent;
+        final String operationName;
+        final Function<Request.Tag, Request> requestFactory;
         byte[] key;
         int shardId = -1;
         int groupId = NO_GROUP;
         int nodeId;
         String address;
-        boolean write;
-        boolean change;
+        boolean isWrite;
+        boolean isConfigChange;
         Reads reads;
         Ack ack;
         RequestId requestId;
@@ -260,11 +262,11 @@ final class Call implements Runnable {
         /** An upper bound on this call's timeout. The client's request timeout applies if it is shorter. */
         long timeoutMs = Long.MAX_VALUE;
 
-        SharedDeadline task = SharedDeadline.NONE;
+        SharedDeadline sharedDeadline = SharedDeadline.NONE;
 
-        Builder(String verb, Function<Request.Tag, Request> intent) {
-            this.verb = verb;
-            this.intent = intent;
+        Builder(String operationName, Function<Request.Tag, Request> requestFactory) {
+            this.operationName = operationName;
+            this.requestFactory = requestFactory;
         }
     }
 }

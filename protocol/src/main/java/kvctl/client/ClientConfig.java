@@ -23,9 +23,9 @@ record ClientConfig(
         String clusterId,
         String name,
         Credentials credentials,
-        int at,
+        int colocatedNodeId,
         long requestTimeoutMs,
-        long silentMs,
+        long failoverTimeoutMs,
         int maxInFlight,
         int maxWaiting,
         boolean giveUpWhenAllRefuse) {
@@ -33,37 +33,37 @@ record ClientConfig(
      * The delay before the first retry. It doubles only on every second retry, so that a call does not keep waiting
      * long after an election has finished.
      */
-    static final long BACKOFF_MS = 10;
+    static final long INITIAL_BACKOFF_MS = 10;
 
-    static final long BACKOFF_MAX_MS = 320;
+    static final long MAX_BACKOFF_MS = 320;
 
     /**
      * The initial delay before retrying a request for a migrating shard that neither the source nor the target group
      * serves. It doubles on each retry.
      */
-    static final long WRONG_GROUP_MS = 5;
+    static final long INITIAL_WRONG_GROUP_BACKOFF_MS = 5;
 
-    static final long WRONG_GROUP_MAX_MS = 50;
+    static final long MAX_WRONG_GROUP_BACKOFF_MS = 50;
 
     /** The minimum interval between refreshes of the shard map. */
-    static final long REFRESH_MS = 50;
+    static final long MIN_MAP_REFRESH_INTERVAL_MS = 50;
 
     /** The minimum delay before reconnecting to a node after its connection was refused or failed. */
-    static final long RECONNECT_MS = 50;
+    static final long RECONNECT_DELAY_MS = 50;
 
     ClientConfig {
         for (String endpoint : endpoints) {
-            if (!isAddress(endpoint)) {
-                throw KvException.definite(
+            if (!isValidAddress(endpoint)) {
+                throw KvException.notApplied(
                         KvException.Code.BAD_REQUEST, "Endpoint '" + endpoint + "' is not host:port.");
             }
         }
         if (endpoints.isEmpty()) {
-            throw KvException.definite(KvException.Code.BAD_REQUEST, "A client needs at least one endpoint.");
+            throw KvException.notApplied(KvException.Code.BAD_REQUEST, "A client needs at least one endpoint.");
         }
     }
 
-    private static boolean isAddress(String endpoint) {
+    private static boolean isValidAddress(String endpoint) {
         int colon = endpoint.lastIndexOf(':');
         try {
             int port = colon < 1 ? 0 : Integer.parseInt(endpoint.substring(colon + 1));
@@ -78,7 +78,7 @@ record ClientConfig(
      * no shard map. Connections are staggered because concurrent handshakes are slow, and would be slower still if
      * every client connected to all nodes at once.
      */
-    long nextEndpointMs() {
+    long nextEndpointDelayMs() {
         return credentials.folder() == null ? 100 : 500;
     }
 }

@@ -18,32 +18,32 @@ import kvctl.protocol.ShardMap;
  */
 final class ConnectionManager {
     /** Callbacks through which the dispatcher is notified of shard map changes, connection changes and responses. */
-    interface Events {
+    interface EventListener {
         /**
          * Called when the client adopts its first shard map, a higher revision, or the same revision with different
          * node addresses.
          *
          * @param previous the previous map, or null if this is the first one
          */
-        void mapChanged(ShardMap before);
+        void onMapChanged(ShardMap previous);
 
         /** Called when the connection to a node has opened, so the calls that were waiting for it can be sent. */
-        void opened(NodeLink node);
+        void onConnected(NodeLink node);
 
-        void answered(Call.Attempt attempt, Response response);
+        void onResponse(Call.Attempt attempt, Response response);
 
         /**
          * Called when the connection to a node has closed. The {@code unsentCalls} were never sent on it, whereas the
          * outcome of the {@code pendingAttempts} is unknown.
          */
-        void closed(NodeLink node, List<Call> parked, List<Call.Attempt> open);
+        void onDisconnected(NodeLink node, List<Call> unsentCalls, List<Call.Attempt> pendingAttempts);
     }
 
     private final Transport transport;
     private final ClientConfig config;
-    private final Events events;
-    private final Map<String, NodeLink> byAddress = new LinkedHashMap<>();
-    private final Map<Integer, NodeLink> byId = new TreeMap<>();
+    private final EventListener listener;
+    private final Map<String, NodeLink> linksByAddress = new LinkedHashMap<>();
+    private final Map<Integer, NodeLink> linksById = new TreeMap<>();
     private final Map<Integer, ShardMap.Group> groups = new TreeMap<>();
     private final Map<Integer, Integer> leaders = new TreeMap<>();
     private final List<NodeLink> endpoints = new ArrayList<>();
@@ -53,7 +53,7 @@ final class ConnectionManager {
      * The session watermarks, indexed by shard id. The array and its elements are null until a response has been
      * recorded.
      */
-    private Seen[] seen;
+    private Seen[] watermarks;
 
     private String clusterId;
     private int nextEndpoint;
@@ -63,20 +63,20 @@ final class ConnectionManager {
      * forwards; null if there is none. When it is set, the other nodes are also tried on loopback first, because their
      * host names may not resolve here.
      */
-    private String gate;
+    private String forwardedEndpoint;
 
-    private int gateNodeId;
+    private int forwardedNodeId;
 
     /** Whether a second node has been reached through a forwarded loopback port. */
-    private boolean gatesAreMany;
+    private boolean hasMultipleForwards;
 
-    ConnectionManager(Transport transport, ClientConfig config, Events events) {
+    ConnectionManager(Transport transport, ClientConfig config, EventListener listener) {
         this.transport = transport;
         this.config = config;
-        this.events = events;
+        this.listener = listener;
         this.clusterId = config.clusterId();
         for (String endpoint : config.endpoints()) {
-            endpoints.add(at(endpoint));
+            endpoints.add(linkByAddress(endpoint));
         }
     }
 
@@ -89,17 +89,17 @@ final class ConnectionManager {
         return endpoints;
     }
 
-    Collection<NodeLink> all() {
-        return byAddress.values();
+    Collection<NodeLink> allLinks() {
+        return linksByAddress.values();
     }
 
-    NodeLink at(String address) {
-        return byAddress.computeIfAbsent(address, NodeLink::new);
+    NodeLink linkByAddress(String address) {
+        return linksByAddress.computeIfAbsent(address, NodeLink::new);
     }
 
     /** Returns the link to a node, or null if the shard map has no such node. */
-    NodeLink byId(int nodeId) {
-        return byId.get(nodeId);
+    NodeLink linkById(int nodeId) {
+        return linksById.get(nodeId);
     }
 
     /** Returns the group with this id, or null if the shard map has no such group. */
@@ -107,14 +107,14 @@ final class ConnectionManager {
         return groups.get(groupId);
     }
 
-    Seen seen(int shardId) {
-        return shardId < 0 || seen == null || seen[shardId] == null ? Seen.NOTHING : seen[shardId];
+    Seen watermark(int shardId) {
+        return shardId < 0 || watermarks == null || watermarks[shardId] == null ? Seen.INITIAL : watermarks[shardId];
     }
 
-    void saw(Result answer) {
-        if (answer.shardId() >= 0) {
-            seen = seen == null ? new Seen[map.shardGroups().length] : seen;
-            seen[answer.shardId()] = seen(answer.shardId()).and(answer);
+    void advanceWatermark(Result result) {
+        if (result.shardId() >= 0) {
+            watermarks = watermarks == null ? new Seen[map.shardGroups().length] : watermarks;
+            watermarks[result.shardId()] = watermark(result.shardId()).advance(result);
         }
     }
 
@@ -124,24 +124,24 @@ final class ConnectionManager {
     }
 
     /** Returns the node id of the group's last known leader, or 0 if it is unknown. */
-    int leader(int groupId) {
+    int leaderId(int groupId) {
         return leaders.getOrDefault(groupId, 0);
     }
 
     /** Records the leader of a group, and returns true if it is a node other than the previously known leader. */
     boolean setLeader(int groupId, int nodeId) {
-        Integer before = leaders.put(groupId, nodeId);
-        return nodeId != 0 && (before == null || before != nodeId);
+        Integer previous = leaders.put(groupId, nodeId);
+        return nodeId != 0 && (previous == null || previous != nodeId);
     }
 
-    void forgetLeader(int groupId, NodeLink node) {
+    void invalidateLeader(int groupId, NodeLink node) {
         if (node.nodeId != 0) {
             leaders.replace(groupId, node.nodeId, 0);
         }
     }
 
     /** Clears the cached leader of every group that this node was believed to lead. */
-    void forgetLeader(NodeLink node) {
+    void invalidateLeader(NodeLink node) {
         leaders.replaceAll((groupId, leaderId) -> leaderId == node.nodeId ? 0 : leaderId);
     }
 
@@ -149,8 +149,8 @@ final class ConnectionManager {
      * Updates the cached shard map from a response, and returns a response with the newer of the two maps, because the
      * responding node may lag behind this client.
      */
-    Response.MapReply learn(Response.MapReply reply) {
-        learn(reply.map());
+    Response.MapReply updateMap(Response.MapReply reply) {
+        updateMap(reply.map());
         return map.revision() > reply.map().revision() ? new Response.MapReply(map) : reply;
     }
 
@@ -158,31 +158,31 @@ final class ConnectionManager {
      * Adopts a shard map if it is newer than the cached one. In either case, its leader hints are used for groups whose
      * leader is unknown.
      */
-    void learn(ShardMap news) {
-        ShardMap before = map;
+    void updateMap(ShardMap received) {
+        ShardMap previous = map;
         // Restarted nodes may listen on different ports, which does not increase the map's revision.
         boolean newer = map == null
-                || news.revision() > map.revision()
-                || news.revision() == map.revision() && !sameNodes(news.nodes(), map.nodes());
+                || received.revision() > map.revision()
+                || received.revision() == map.revision() && !areSameNodes(received.nodes(), map.nodes());
         if (newer) {
-            map = news;
+            map = received;
             groups.clear();
-            byId.clear();
-            for (ShardMap.Group group : news.groups()) {
+            linksById.clear();
+            for (ShardMap.Group group : received.groups()) {
                 groups.put(group.groupId(), group);
             }
             leaders.keySet().retainAll(groups.keySet());
-            for (ShardMap.Node node : news.nodes()) {
-                byId.put(node.nodeId(), linkOf(node));
+            for (ShardMap.Node node : received.nodes()) {
+                linksById.put(node.nodeId(), resolveLink(node));
             }
         }
-        for (ShardMap.Group group : news.groups()) {
-            if (leader(group.groupId()) == 0 && group.leaderId() != 0) {
+        for (ShardMap.Group group : received.groups()) {
+            if (leaderId(group.groupId()) == 0 && group.leaderId() != 0) {
                 leaders.put(group.groupId(), group.leaderId());
             }
         }
         if (newer) {
-            events.mapChanged(before);
+            listener.onMapChanged(previous);
         }
     }
 
@@ -190,11 +190,11 @@ final class ConnectionManager {
      * Compares two node lists field by field. A short-lived CLI command gets here if it contacts two nodes, and
      * bootstrapping a record's generated {@code equals} would take longer than its request.
      */
-    private static boolean sameNodes(List<ShardMap.Node> some, List<ShardMap.Node> others) {
-        boolean same = some.size() == others.size();
-        for (int i = 0; same && i < some.size(); i++) {
-            ShardMap.Node one = some.get(i);
-            ShardMap.Node other = others.get(i);
+    private static boolean areSameNodes(List<ShardMap.Node> left, List<ShardMap.Node> right) {
+        boolean same = left.size() == right.size();
+        for (int i = 0; same && i < left.size(); i++) {
+            ShardMap.Node one = left.get(i);
+            ShardMap.Node other = right.get(i);
             same = one.nodeId() == other.nodeId()
                     && one.port() == other.port()
                     && one.host().equals(other.host())
@@ -207,13 +207,13 @@ final class ConnectionManager {
      * Returns the link for the node's address in the shard map, unless a connection to that node is already open under
      * another address.
      */
-    private NodeLink linkOf(ShardMap.Node node) {
-        NodeLink link = at(node.host() + ":" + node.port());
+    private NodeLink resolveLink(ShardMap.Node node) {
+        NodeLink link = linkByAddress(node.host() + ":" + node.port());
         link.nodeId = node.nodeId();
         link.name = node.name();
-        link.near = near(node);
+        link.forwardedAddress = forwardedAddressOf(node);
         if (link.state == NodeLink.State.IDLE) {
-            for (NodeLink other : byAddress.values()) {
+            for (NodeLink other : linksByAddress.values()) {
                 if (other.nodeId == node.nodeId() && other.state == NodeLink.State.OPEN) {
                     return other;
                 }
@@ -226,27 +226,27 @@ final class ConnectionManager {
      * Returns the loopback address that may be forwarded to a remote node, or null if there is none to try. If several
      * nodes in the map share the port that is known to be forwarded, that port leads to only one of them.
      */
-    private String near(ShardMap.Node node) {
-        boolean isElsewhere = gate != null && !isOfThisMachine(node.host());
-        if (!isElsewhere || gate.endsWith(":" + node.port()) && node.nodeId() != gateNodeId) {
+    private String forwardedAddressOf(ShardMap.Node node) {
+        boolean isRemote = forwardedEndpoint != null && !isLoopbackHost(node.host());
+        if (!isRemote || forwardedEndpoint.endsWith(":" + node.port()) && node.nodeId() != forwardedNodeId) {
             return null;
         }
-        return gate.substring(0, gate.lastIndexOf(':') + 1) + node.port();
+        return forwardedEndpoint.substring(0, forwardedEndpoint.lastIndexOf(':') + 1) + node.port();
     }
 
-    private void lookForGate(String address, int nodeId, ShardMap news) {
-        if (gate == null && isOfThisMachine(address.substring(0, address.lastIndexOf(':')))) {
-            for (ShardMap.Node node : news.nodes()) {
-                if (node.nodeId() == nodeId && !isOfThisMachine(node.host())) {
-                    gate = address;
-                    gateNodeId = nodeId;
+    private void detectPortForwarding(String address, int nodeId, ShardMap received) {
+        if (forwardedEndpoint == null && isLoopbackHost(address.substring(0, address.lastIndexOf(':')))) {
+            for (ShardMap.Node node : received.nodes()) {
+                if (node.nodeId() == nodeId && !isLoopbackHost(node.host())) {
+                    forwardedEndpoint = address;
+                    forwardedNodeId = nodeId;
                 }
             }
         }
     }
 
     /** Returns whether a host is a loopback host, judging only by its text because a DNS lookup can be slow. */
-    private static boolean isOfThisMachine(String host) {
+    private static boolean isLoopbackHost(String host) {
         return host.equals("localhost") || host.startsWith("127.") || host.equals("::1") || host.equals("[::1]");
     }
 
@@ -254,16 +254,16 @@ final class ConnectionManager {
      * Connects to the next bootstrap endpoint in order to obtain the first shard map, unless a recently started
      * connection attempt is still in progress.
      */
-    void seekMap(long nowMs) {
+    void connectToNextEndpoint(long nowMs) {
         for (NodeLink endpoint : endpoints) {
             if (endpoint.state == NodeLink.State.CONNECTING
-                    && nowMs < endpoint.connectStartedMs + config.nextEndpointMs()) {
+                    && nowMs < endpoint.connectStartedMs + config.nextEndpointDelayMs()) {
                 return;
             }
         }
         for (int i = 0; i < endpoints.size(); i++) {
             NodeLink endpoint = endpoints.get(nextEndpoint++ % endpoints.size());
-            if (endpoint.state == NodeLink.State.IDLE && !endpoint.refusedLately(nowMs)) {
+            if (endpoint.state == NodeLink.State.IDLE && !endpoint.hasFailedRecently(nowMs)) {
                 connect(endpoint, nowMs);
                 return;
             }
@@ -274,53 +274,53 @@ final class ConnectionManager {
      * Returns whether every bootstrap endpoint has failed since {@code sinceMs} with an error that retrying will not
      * fix.
      */
-    boolean areHopeless(long sinceMs) {
-        boolean hopeless = true;
+    boolean allEndpointsFailedPermanently(long sinceMs) {
+        boolean allFailed = true;
         for (NodeLink endpoint : endpoints) {
-            boolean no = endpoint.problemKind != null && endpoint.problemKind.isFinal()
+            boolean isPermanent = endpoint.problemKind != null && endpoint.problemKind.isPermanent()
                     || config.giveUpWhenAllRefuse() && endpoint.problemKind == Transport.Closed.REFUSED;
-            hopeless &= no && endpoint.state == NodeLink.State.IDLE && endpoint.failedMs >= sinceMs;
+            allFailed &= isPermanent && endpoint.state == NodeLink.State.IDLE && endpoint.lastFailureMs >= sinceMs;
         }
-        return hopeless;
+        return allFailed;
     }
 
     void connect(NodeLink node, long nowMs) {
         node.state = NodeLink.State.CONNECTING;
         node.connectStartedMs = nowMs;
-        dial(node, node.near == null ? node.address : node.near);
+        dial(node, node.forwardedAddress == null ? node.address : node.forwardedAddress);
     }
 
     private void dial(NodeLink node, String address) {
-        node.dialled = address;
+        node.dialedAddress = address;
         long generation = ++node.generation;
-        node.link = transport.connect(address, () -> hello(address), new Transport.Listener() {
+        node.link = transport.connect(address, () -> createHello(address), new Transport.Listener() {
             @Override
             public void opened(HelloReply.Accepted hello) {
                 if (generation == node.generation) {
-                    ConnectionManager.this.opened(node, hello);
+                    ConnectionManager.this.onConnected(node, hello);
                 }
             }
 
             @Override
             public void answered(long correlationId, Response response) {
                 if (generation == node.generation) {
-                    ConnectionManager.this.answered(node, correlationId, response);
+                    ConnectionManager.this.onResponse(node, correlationId, response);
                 }
             }
 
             @Override
             public void closed(Transport.Closed kind, String reason) {
                 if (generation == node.generation) {
-                    failed(node, kind, reason);
+                    onConnectionFailed(node, kind, reason);
                 }
             }
         });
     }
 
-    private Hello hello(String address) {
+    private Hello createHello(String address) {
         int colon = address.lastIndexOf(':');
         return Hello.ofClient(clusterId, config.name())
-                .placedAt(config.at())
+                .placedAt(config.colocatedNodeId())
                 .withToken(config.credentials()
                         .tokenFor(address.substring(0, colon), Integer.parseInt(address.substring(colon + 1))));
     }
@@ -335,51 +335,51 @@ final class ConnectionManager {
             return null;
         }
         Call.Attempt attempt = new Call.Attempt(call, node, correlationId);
-        node.open.put(correlationId, attempt);
+        node.pendingAttempts.put(correlationId, attempt);
         return attempt;
     }
 
     /** Closes the connection to a node that has stopped responding. */
-    void drop(NodeLink node, String reason) {
+    void closeUnresponsive(NodeLink node, String reason) {
         if (node.state != NodeLink.State.IDLE) {
             node.link.close();
-            closed(node, Transport.Closed.SILENT, reason);
+            onDisconnected(node, Transport.Closed.SILENT, reason);
         }
     }
 
-    private void opened(NodeLink node, HelloReply.Accepted hello) {
+    private void onConnected(NodeLink node, HelloReply.Accepted hello) {
         if (!clusterId.isEmpty() && !clusterId.equals(hello.clusterId())) {
-            unwanted(node, "belongs to cluster '" + hello.clusterId() + "', not '" + clusterId + "'");
+            rejectConnection(node, "belongs to cluster '" + hello.clusterId() + "', not '" + clusterId + "'");
             return;
         }
         if (node.nodeId != 0 && node.nodeId != hello.nodeId()) {
-            unwanted(node, "identifies itself as " + hello.name());
+            rejectConnection(node, "identifies itself as " + hello.name());
             return;
         }
         if (hello.map() == null && map == null) {
-            unwanted(node, "sent no shard map");
+            rejectConnection(node, "sent no shard map");
             return;
         }
         clusterId = hello.clusterId();
-        gatesAreMany |= node.dialled.equals(node.near) && hello.nodeId() != gateNodeId;
+        hasMultipleForwards |= node.dialedAddress.equals(node.forwardedAddress) && hello.nodeId() != forwardedNodeId;
         node.state = NodeLink.State.OPEN;
         node.nodeId = hello.nodeId();
         node.name = hello.name();
-        node.version = hello.version();
+        node.protocolVersion = hello.version();
         node.problem = null;
         node.problemKind = null;
-        node.heardMs = transport.nowMs();
+        node.lastResponseMs = transport.nowMs();
         node.suspectUntilMs = Long.MIN_VALUE;
         if (hello.map() != null) {
-            lookForGate(node.dialled, hello.nodeId(), hello.map());
-            learn(hello.map());
+            detectPortForwarding(node.dialedAddress, hello.nodeId(), hello.map());
+            updateMap(hello.map());
         }
-        events.opened(node);
+        listener.onConnected(node);
     }
 
-    private void unwanted(NodeLink node, String reason) {
+    private void rejectConnection(NodeLink node, String reason) {
         node.link.close();
-        failed(node, Transport.Closed.UNWANTED, reason);
+        onConnectionFailed(node, Transport.Closed.UNWANTED, reason);
     }
 
     /**
@@ -387,41 +387,42 @@ final class ConnectionManager {
      * falls back to the node's address in the shard map. A lost connection causes no fallback, because a port forwarder
      * may close it when the node behind it is down.
      */
-    private void failed(NodeLink node, Transport.Closed kind, String reason) {
-        boolean isNear = node.state == NodeLink.State.CONNECTING && node.dialled.equals(node.near);
-        boolean isNobody = kind == Transport.Closed.REFUSED && !gatesAreMany;
-        if (isNear && (isNobody || kind.isFinal())) {
+    private void onConnectionFailed(NodeLink node, Transport.Closed kind, String reason) {
+        boolean triedForwardedPort =
+                node.state == NodeLink.State.CONNECTING && node.dialedAddress.equals(node.forwardedAddress);
+        boolean isNotForwarded = kind == Transport.Closed.REFUSED && !hasMultipleForwards;
+        if (triedForwardedPort && (isNotForwarded || kind.isPermanent())) {
             dial(node, node.address);
         } else {
-            closed(node, kind, reason);
+            onDisconnected(node, kind, reason);
         }
     }
 
-    private void answered(NodeLink node, long correlationId, Response response) {
-        node.heardMs = transport.nowMs();
+    private void onResponse(NodeLink node, long correlationId, Response response) {
+        node.lastResponseMs = transport.nowMs();
         node.suspectUntilMs = Long.MIN_VALUE;
         node.problem = null;
-        Call.Attempt attempt = node.open.remove(correlationId);
+        Call.Attempt attempt = node.pendingAttempts.remove(correlationId);
         if (attempt != null) {
-            events.answered(attempt, response);
+            listener.onResponse(attempt, response);
         }
     }
 
-    private void closed(NodeLink node, Transport.Closed kind, String reason) {
+    private void onDisconnected(NodeLink node, Transport.Closed kind, String reason) {
         node.generation++;
         node.state = NodeLink.State.IDLE;
         node.link = null;
-        node.failedMs = transport.nowMs();
+        node.lastFailureMs = transport.nowMs();
         node.problem = reason;
         node.problemKind = kind;
         if (kind != Transport.Closed.SILENT) {
             // Only the old connection was unresponsive; a new one may work immediately.
             node.suspectUntilMs = Long.MIN_VALUE;
         }
-        List<Call> parked = new ArrayList<>(node.parked);
-        List<Call.Attempt> open = new ArrayList<>(node.open.values());
-        node.parked.clear();
-        node.open.clear();
-        events.closed(node, parked, open);
+        List<Call> unsentCalls = new ArrayList<>(node.unsentCalls);
+        List<Call.Attempt> pendingAttempts = new ArrayList<>(node.pendingAttempts.values());
+        node.unsentCalls.clear();
+        node.pendingAttempts.clear();
+        listener.onDisconnected(node, unsentCalls, pendingAttempts);
     }
 }

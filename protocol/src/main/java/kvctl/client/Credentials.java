@@ -49,7 +49,7 @@ public final class Credentials {
      * cannot prove its identity, and another local user may have bound the port of a node that is down.
      */
     public String tokenFor(String host, int port) {
-        return token.isEmpty() || folder != null || PortOwner.isOurs(host, port) ? token : "";
+        return token.isEmpty() || folder != null || PortOwner.isTrustedEndpoint(host, port) ? token : "";
     }
 
     /**
@@ -64,24 +64,24 @@ public final class Credentials {
             }
             return tls;
         } catch (NoSuchFileException e) {
-            throw unusable(e.getFile() + " is missing");
+            throw certificateError(e.getFile() + " is missing");
         } catch (IOException e) {
-            throw unusable(e.getMessage());
+            throw certificateError(e.getMessage());
         }
     }
 
-    private static KvException unusable(String why) {
+    private static KvException certificateError(String reason) {
         return new KvException(
                 KvException.Code.FORBIDDEN,
                 KvException.Outcome.NOT_APPLIED,
-                "TLS needs certificates: " + why + ".",
+                "TLS needs certificates: " + reason + ".",
                 "kvctl cluster certs creates missing files, and with --days 365 it renews certificates",
                 null);
     }
 
     @Override
     public boolean equals(Object other) {
-        return other instanceof Credentials same && token.equals(same.token) && Objects.equals(folder, same.folder);
+        return other instanceof Credentials that && token.equals(that.token) && Objects.equals(folder, that.folder);
     }
 
     @Override

@@ -44,7 +44,11 @@ final class CursorFuture<T> extends CompletableFuture<T> {
 
     /** Returns whether the caller has the cursor's result, so that the cursor may move past it. */
     boolean isReceived() {
-        return isWanted() && isDone() && !isCompletedExceptionally() && offered != null && super.join() == offered;
+        return isCallerInterested()
+                && isDone()
+                && !isCompletedExceptionally()
+                && offered != null
+                && super.join() == offered;
     }
 
     /** Returns whether the result is received and a later cancellation can no longer change that. */
@@ -58,15 +62,15 @@ final class CursorFuture<T> extends CompletableFuture<T> {
      * @return whether the caller received the result
      * @throws IllegalStateException if the caller is still waiting for it
      */
-    boolean retire() {
-        if (isWanted() && !isDone()) {
+    boolean finishRead() {
+        if (isCallerInterested() && !isDone()) {
             throw new IllegalStateException("The previous read is still pending: wait for its future, or cancel it.");
         }
         super.cancel(false);
         return isReceived();
     }
 
-    private boolean isWanted() {
+    private boolean isCallerInterested() {
         return claimed || !abandoned;
     }
 

@@ -21,26 +21,26 @@ import kvctl.protocol.ShardMap;
  * write that fails while an attempt is in doubt has an unknown outcome (HAZARDS E10, E11). Every call has a time at
  * which it is next checked, and a single timer serves all calls.
  */
-final class Dispatcher implements ConnectionManager.Events {
+final class Dispatcher implements ConnectionManager.EventListener {
     /**
      * The minimum interval between resending a group's waiting calls because of a new leader hint. Without it, two
      * nodes with conflicting hints would cause a retry storm.
      */
-    private static final long LEADER_NEWS_MS = 20;
+    private static final long MIN_LEADER_RETRY_INTERVAL_MS = 20;
 
     private final Transport transport;
     private final ClientConfig config;
-    private final ConnectionManager nodes;
-    private final Routes routes;
-    private final Runnable finished;
+    private final ConnectionManager connections;
+    private final CallRouter router;
+    private final Runnable onCallFinished;
     private final List<Call> active = new ArrayList<>();
     private final ArrayDeque<Call> queued = new ArrayDeque<>();
     private final Map<Integer, Session> sessions = new TreeMap<>();
-    private final Map<Integer, Long> leaderNewsMs = new TreeMap<>();
-    private long wakeAtMs = Long.MAX_VALUE;
-    private int nextRotation;
-    private long refreshedMs = Long.MIN_VALUE / 2;
-    private boolean refreshing;
+    private final Map<Integer, Long> lastLeaderRetryMs = new TreeMap<>();
+    private long nextTimerMs = Long.MAX_VALUE;
+    private int nextRoundRobinIndex;
+    private long lastMapRefreshMs = Long.MIN_VALUE / 2;
+    private boolean refreshingMap;
     private boolean admitting;
     private boolean closed;
 
@@ -49,37 +49,37 @@ final class Dispatcher implements ConnectionManager.Events {
      *
      * @param onCallFinished runs whenever one of the user's calls finishes
      */
-    Dispatcher(Transport transport, ClientConfig config, Runnable finished) {
+    Dispatcher(Transport transport, ClientConfig config, Runnable onCallFinished) {
         this.transport = transport;
         this.config = config;
-        this.finished = finished;
-        this.nodes = new ConnectionManager(transport, config, this);
-        this.routes = new Routes(nodes);
-        this.nextRotation = transport.random().nextInt(1 << 16);
+        this.onCallFinished = onCallFinished;
+        this.connections = new ConnectionManager(transport, config, this);
+        this.router = new CallRouter(connections);
+        this.nextRoundRobinIndex = transport.random().nextInt(1 << 16);
     }
 
     ShardMap map() {
-        return nodes.map();
+        return connections.map();
     }
 
     void submit(Call call) {
         long nowMs = transport.nowMs();
         call.startedMs = nowMs;
-        call.deadlineMs = Math.min(nowMs + call.timeoutMs, call.task.untilMs());
-        call.nextMs = call.deadlineMs;
-        call.rotation = nextRotation++ & 0xffff;
+        call.deadlineMs = Math.min(nowMs + call.timeoutMs, call.sharedDeadline.deadlineMs());
+        call.nextCheckMs = call.deadlineMs;
+        call.roundRobinIndex = nextRoundRobinIndex++ & 0xffff;
         if (closed) {
-            finish(call, null, ErrorMessages.closed(call));
+            finish(call, null, ErrorMessages.clientClosedError(call));
         } else if (active.size() >= config.maxInFlight()) {
             queued.add(call);
-            wakeBy(call.deadlineMs);
+            scheduleTimerBy(call.deadlineMs);
         } else {
             admit(call);
         }
     }
 
     private void admit(Call call) {
-        call.slot = active.size();
+        call.activeIndex = active.size();
         active.add(call);
         route(call);
     }
@@ -87,83 +87,88 @@ final class Dispatcher implements ConnectionManager.Events {
     /** Chooses the next destination of a call and sends the call there, or makes it wait if no node is available. */
     private void route(Call call) {
         long nowMs = transport.nowMs();
-        if (call.fixedAddress != null) {
-            sendOrPark(call, nodes.at(call.fixedAddress), nowMs);
-        } else if (nodes.map() == null) {
-            await(call, Call.State.NO_MAP, call.deadlineMs);
-            nodes.seekMap(nowMs);
-            wakeBy(nowMs + config.nextEndpointMs());
+        if (call.pinnedAddress != null) {
+            sendWhenConnected(call, connections.linkByAddress(call.pinnedAddress), nowMs);
+        } else if (connections.map() == null) {
+            transitionTo(call, Call.State.AWAITING_MAP, call.deadlineMs);
+            connections.connectToNextEndpoint(nowMs);
+            scheduleTimerBy(nowMs + config.nextEndpointDelayMs());
         } else {
-            String missing = routes.locate(call);
-            NodeLink target = missing != null || call.groupId == Call.NOBODY ? null : routes.choose(call, nowMs);
-            if (missing != null) {
-                finish(call, null, ErrorMessages.of(call, KvException.Code.BAD_REQUEST, missing));
+            String routingError = router.resolveShardAndGroup(call);
+            NodeLink target =
+                    routingError != null || call.groupId == Call.NO_OWNER ? null : router.chooseNode(call, nowMs);
+            if (routingError != null) {
+                finish(call, null, ErrorMessages.errorFor(call, KvException.Code.BAD_REQUEST, routingError));
             } else if (target != null) {
-                sendOrPark(call, target, nowMs);
+                sendWhenConnected(call, target, nowMs);
             } else {
-                lookElsewhere(call, nowMs);
+                refreshMapForShard(call, nowMs);
                 backOff(call, nowMs);
             }
         }
     }
 
-    private void sendOrPark(Call call, NodeLink node, long nowMs) {
+    private void sendWhenConnected(Call call, NodeLink node, long nowMs) {
         if (node.state == NodeLink.State.OPEN) {
             send(call, node);
             return;
         }
         if (node.state == NodeLink.State.IDLE) {
-            nodes.connect(node, nowMs);
-            wakeBy(nowMs + config.requestTimeoutMs());
+            connections.connect(node, nowMs);
+            scheduleTimerBy(nowMs + config.requestTimeoutMs());
         }
-        await(call, Call.State.PARKED, call.fixed() ? call.deadlineMs : nowMs + config.silentMs());
-        node.parked.add(call);
-        call.parkedAt = node;
+        transitionTo(
+                call,
+                Call.State.AWAITING_CONNECTION,
+                call.isPinnedToNode() ? call.deadlineMs : nowMs + config.failoverTimeoutMs());
+        node.unsentCalls.add(call);
+        call.awaitedLink = node;
     }
 
     private void send(Call call, NodeLink node) {
         long nowMs = transport.nowMs();
-        if (call.task.isOver(nowMs)) {
-            finish(call, null, ErrorMessages.tooLate(call));
+        if (call.sharedDeadline.isExpiredOrCancelled(nowMs)) {
+            finish(call, null, ErrorMessages.deadlinePassedError(call));
             return;
         }
-        if (call.write && call.tag == null && !openSession(call)) {
+        if (call.isWrite && call.tag == null && !tryAssignTag(call)) {
             return;
         }
         if (call.request == null) {
-            call.word(nodes.seen(call.shardId));
+            call.buildRequest(connections.watermark(call.shardId));
         }
-        if (call.request.leastVersion() > node.version) {
-            String older = node.name + " runs an older release of kvctl, which can't do this.";
-            finish(call, null, ErrorMessages.of(call, KvException.Code.CONFLICT, older));
+        if (call.request.leastVersion() > node.protocolVersion) {
+            String message = node.name + " runs an older release of kvctl, which can't do this.";
+            finish(call, null, ErrorMessages.errorFor(call, KvException.Code.CONFLICT, message));
             return;
         }
-        Call.Attempt attempt = nodes.send(node, call, Math.max(0, call.deadlineMs - nowMs));
+        Call.Attempt attempt = connections.send(node, call, Math.max(0, call.deadlineMs - nowMs));
         if (attempt == null) {
-            call.lastRefusal = "too many requests are waiting for " + node.name;
-            call.lastCode = Response.Code.BUSY;
+            call.lastRejection = "too many requests are waiting for " + node.name;
+            call.lastRejectionCode = Response.Code.BUSY;
             backOff(call, nowMs);
             return;
         }
-        call.open.add(attempt);
+        call.pendingAttempts.add(attempt);
         call.attempts++;
-        call.exposed += call.write || call.change ? 1 : 0;
-        await(call, Call.State.SENT, call.fixed() ? call.deadlineMs : nowMs + config.silentMs());
+        call.inDoubtAttempts += call.isWrite || call.isConfigChange ? 1 : 0;
+        transitionTo(
+                call, Call.State.SENT, call.isPinnedToNode() ? call.deadlineMs : nowMs + config.failoverTimeoutMs());
     }
 
     /**
      * Assigns a write the next tag of its shard's session. Returns false if the session's window is full, in which case
      * the call is queued on the session.
      */
-    private boolean openSession(Call call) {
+    private boolean tryAssignTag(Call call) {
         Session session = sessions.get(call.shardId);
-        if (session == null || session.retired()) {
+        if (session == null || session.isRetired()) {
             session = new Session(transport.epochMs(), transport.random().nextLong());
             sessions.put(call.shardId, session);
         }
-        if (!session.hasRoom()) {
-            session.waiting.add(call);
-            await(call, Call.State.WINDOW, call.deadlineMs);
+        if (!session.hasWindowCapacity()) {
+            session.waitingWrites.add(call);
+            transitionTo(call, Call.State.AWAITING_WINDOW, call.deadlineMs);
             return false;
         }
         call.session = session;
@@ -175,40 +180,40 @@ final class Dispatcher implements ConnectionManager.Events {
      * Puts a call into a waiting state until {@code untilMs} at the latest, and stops it waiting for a connection.
      * Every state transition except the one to DONE goes through this method.
      */
-    private void await(Call call, Call.State state, long untilMs) {
-        call.unpark();
+    private void transitionTo(Call call, Call.State state, long untilMs) {
+        call.stopAwaitingConnection();
         call.state = state;
-        call.nextMs = Math.min(untilMs, call.deadlineMs);
-        wakeBy(call.nextMs);
+        call.nextCheckMs = Math.min(untilMs, call.deadlineMs);
+        scheduleTimerBy(call.nextCheckMs);
     }
 
     private void backOff(Call call, long nowMs) {
-        int doubled = Math.min(call.backoffs++ / 2, 10);
-        long waitMs = Math.min(ClientConfig.BACKOFF_MAX_MS, ClientConfig.BACKOFF_MS << doubled);
-        if (call.wrongGroups > 0) {
-            routes.alternate(call);
+        int doublings = Math.min(call.backoffs++ / 2, 10);
+        long waitMs = Math.min(ClientConfig.MAX_BACKOFF_MS, ClientConfig.INITIAL_BACKOFF_MS << doublings);
+        if (call.wrongGroupCount > 0) {
+            router.switchMigrationGroup(call);
         }
         // Wait 0.5 to 1.5 times the delay, so that calls that failed together do not retry together (HAZARDS A4).
-        rest(call, nowMs + waitMs / 2 + transport.random().nextLong(waitMs + 1));
+        scheduleRetry(call, nowMs + waitMs / 2 + transport.random().nextLong(waitMs + 1));
     }
 
-    private void rest(Call call, long untilMs) {
-        call.hops = 0;
-        await(call, Call.State.BACKOFF, untilMs);
+    private void scheduleRetry(Call call, long untilMs) {
+        call.immediateRetries = 0;
+        transitionTo(call, Call.State.BACKOFF, untilMs);
     }
 
     @Override
-    public void answered(Call.Attempt attempt, Response response) {
+    public void onResponse(Call.Attempt attempt, Response response) {
         Call call = attempt.call;
-        call.open.remove(attempt);
+        call.pendingAttempts.remove(attempt);
         if (response instanceof Response.Refused refused) {
-            refused(attempt, refused);
+            onRejected(attempt, refused);
             return;
         }
         NodeLink node = attempt.node;
         Result result = Result.of(response, call, node);
-        if (result.isStale() && call.seen.isAheadOf(result)) {
-            refused(
+        if (result.isStale() && call.watermark.isNewerThan(result)) {
+            onRejected(
                     attempt,
                     new Response.Refused(
                             Response.Code.TOO_OLD,
@@ -216,48 +221,49 @@ final class Dispatcher implements ConnectionManager.Events {
                             0));
             return;
         }
-        nodes.saw(result);
+        connections.advanceWatermark(result);
         int groupId = result.groupId() == Result.NO_GROUP ? attempt.groupId : result.groupId();
         if (response instanceof Response.MapReply reply) {
-            result = Result.of(nodes.learn(reply), call, node);
-        } else if (groupId != Call.NO_GROUP && !result.isStale() && !call.anyReplica()) {
-            nodes.setLeader(groupId, node.nodeId);
+            result = Result.of(connections.updateMap(reply), call, node);
+        } else if (groupId != Call.NO_GROUP && !result.isStale() && !call.allowsAnyReplica()) {
+            connections.setLeader(groupId, node.nodeId);
         }
         finish(call, result, null);
     }
 
-    private void refused(Call.Attempt attempt, Response.Refused refused) {
+    private void onRejected(Call.Attempt attempt, Response.Refused refused) {
         Call call = attempt.call;
         NodeLink node = attempt.node;
         long nowMs = transport.nowMs();
-        if ((call.write || call.change) && refused.code().definite()) {
-            call.exposed--;
+        if ((call.isWrite || call.isConfigChange) && refused.code().definite()) {
+            call.inDoubtAttempts--;
         }
         if (attempt.groupId != call.groupId && !refused.code().equals(Response.Code.SESSION_EXPIRED)) {
             return; // The call has been rerouted to another group and awaits that group's response.
         }
-        call.lastCode = refused.code();
-        call.lastRefusal = node.name + ": " + refused.message();
-        if (call.fixed()) {
-            if (call.reads != null && Routes.passes(refused.code())) {
+        call.lastRejectionCode = refused.code();
+        call.lastRejection = node.name + ": " + refused.message();
+        if (call.isPinnedToNode()) {
+            if (call.reads != null && CallRouter.isTransientRejection(refused.code())) {
                 backOff(call, nowMs);
             } else {
-                finish(call, null, ErrorMessages.refused(call, node, refused));
+                finish(call, null, ErrorMessages.rejectionError(call, node, refused));
             }
             return;
         }
-        if (refused.code() == Response.Code.LOST_LEADERSHIP && call.toProgram) {
-            finish(call, null, ErrorMessages.refused(call, node, refused));
+        if (refused.code() == Response.Code.LOST_LEADERSHIP && call.targetsExternalProgram) {
+            finish(call, null, ErrorMessages.rejectionError(call, node, refused));
             return;
         }
         switch (refused.code()) {
-            case BAD_REQUEST, FORBIDDEN, CONFLICT -> finish(call, null, ErrorMessages.refused(call, node, refused));
-            case NOT_LEADER -> notLeader(call, node, refused.leaderId(), nowMs);
-            case SESSION_EXPIRED -> sessionExpired(call, refused.rememberedFromMs());
-            case WRONG_GROUP -> wrongGroup(call, node, nowMs);
-            case TOO_OLD -> tooOld(call, node, nowMs);
+            case BAD_REQUEST, FORBIDDEN, CONFLICT ->
+                finish(call, null, ErrorMessages.rejectionError(call, node, refused));
+            case NOT_LEADER -> onNotLeader(call, node, refused.leaderId(), nowMs);
+            case SESSION_EXPIRED -> onSessionExpired(call, refused.rememberedFromMs());
+            case WRONG_GROUP -> onWrongGroup(call, node, nowMs);
+            case TOO_OLD -> onReplicaTooStale(call, node, nowMs);
             case LOST_LEADERSHIP, STOPPING -> {
-                nodes.forgetLeader(call.groupId, node);
+                connections.invalidateLeader(call.groupId, node);
                 backOff(call, nowMs);
             }
             default -> backOff(call, nowMs);
@@ -268,67 +274,70 @@ final class Dispatcher implements ConnectionManager.Events {
      * Handles a WRONG_GROUP rejection, which means that the shard has migrated or is migrating. The other group is
      * tried immediately, and after that the two groups are tried alternately with backoff.
      */
-    private void wrongGroup(Call call, NodeLink node, long nowMs) {
+    private void onWrongGroup(Call call, NodeLink node, long nowMs) {
         refreshMap(nowMs);
-        if (!nodes.isMember(call.groupId, node.nodeId)) {
-            nodes.forgetLeader(call.groupId, node);
+        if (!connections.isMember(call.groupId, node.nodeId)) {
+            connections.invalidateLeader(call.groupId, node);
         }
-        boolean first = call.wrongGroups++ == 0;
-        if (routes.alternate(call) && first) {
+        boolean first = call.wrongGroupCount++ == 0;
+        if (router.switchMigrationGroup(call) && first) {
             route(call);
             return;
         }
         long waitMs = Math.min(
-                ClientConfig.WRONG_GROUP_MAX_MS, ClientConfig.WRONG_GROUP_MS << Math.min(call.wrongGroups - 1, 10));
-        rest(call, nowMs + waitMs / 2 + transport.random().nextLong(waitMs / 2 + 1));
+                ClientConfig.MAX_WRONG_GROUP_BACKOFF_MS,
+                ClientConfig.INITIAL_WRONG_GROUP_BACKOFF_MS << Math.min(call.wrongGroupCount - 1, 10));
+        scheduleRetry(call, nowMs + waitMs / 2 + transport.random().nextLong(waitMs / 2 + 1));
     }
 
     /**
      * Handles a replica whose data is too stale for a read. The other replicas are tried immediately, then the leader,
      * which has the latest data. If all of them fail, the round starts again after a backoff.
      */
-    private void tooOld(Call call, NodeLink node, long nowMs) {
-        if (call.anyReplica() && !routes.allTooOld(call)) {
-            call.tooOld++;
+    private void onReplicaTooStale(Call call, NodeLink node, long nowMs) {
+        if (call.allowsAnyReplica() && !router.areAllReplicasTooStale(call)) {
+            call.staleReplicaCount++;
             route(call);
         } else {
-            call.tooOld = 0;
-            nodes.forgetLeader(call.groupId, node);
+            call.staleReplicaCount = 0;
+            connections.invalidateLeader(call.groupId, node);
             backOff(call, nowMs);
         }
     }
 
-    private void notLeader(Call call, NodeLink node, int hint, long nowMs) {
-        nodes.forgetLeader(call.groupId, node);
+    private void onNotLeader(Call call, NodeLink node, int hint, long nowMs) {
+        connections.invalidateLeader(call.groupId, node);
         // The hint may name the leader of a different group, which the node believes to own the shard.
-        boolean member = call.groupId == Call.NO_GROUP || nodes.isMember(call.groupId, hint);
-        if (hint != 0 && !member) {
+        boolean hintIsMember = call.groupId == Call.NO_GROUP || connections.isMember(call.groupId, hint);
+        if (hint != 0 && !hintIsMember) {
             refreshMap(nowMs);
         }
-        NodeLink hinted = hint == node.nodeId || !member ? null : nodes.byId(hint);
-        boolean good = Routes.isGood(hinted, nowMs);
-        boolean knownIsGood = Routes.isGood(nodes.byId(nodes.leader(call.groupId)), nowMs);
+        NodeLink hinted = hint == node.nodeId || !hintIsMember ? null : connections.linkById(hint);
+        boolean hintIsHealthy = CallRouter.isHealthy(hinted, nowMs);
+        boolean leaderIsHealthy = CallRouter.isHealthy(connections.linkById(connections.leaderId(call.groupId)), nowMs);
         // Keep a healthy known leader, whether it was hinted or responded itself, until it denies being the leader.
-        boolean news = good && !knownIsGood && nodes.setLeader(call.groupId, hint);
-        NodeLink leader = nodes.byId(nodes.leader(call.groupId));
-        if ((good || knownIsGood) && call.hops < 3 && Routes.usable(call, leader, nowMs)) {
-            call.hops++;
-            sendOrPark(call, leader, nowMs);
+        boolean leaderChanged = hintIsHealthy && !leaderIsHealthy && connections.setLeader(call.groupId, hint);
+        NodeLink leader = connections.linkById(connections.leaderId(call.groupId));
+        if ((hintIsHealthy || leaderIsHealthy)
+                && call.immediateRetries < 3
+                && CallRouter.canSendTo(call, leader, nowMs)) {
+            call.immediateRetries++;
+            sendWhenConnected(call, leader, nowMs);
         } else {
             backOff(call, nowMs);
         }
-        if (news) {
-            wakeGroup(call.groupId, nowMs);
+        if (leaderChanged) {
+            retryCallsForGroup(call.groupId, nowMs);
         }
     }
 
     /** Immediately resends a group's calls that are backing off, because the group has a new leader. */
-    private void wakeGroup(int groupId, long nowMs) {
-        Long lastMs = leaderNewsMs.get(groupId);
-        if (lastMs != null && nowMs < lastMs + LEADER_NEWS_MS) {
+    private void retryCallsForGroup(int groupId, long nowMs) {
+        Long lastMs = lastLeaderRetryMs.get(groupId);
+        if (lastMs != null && nowMs < lastMs + MIN_LEADER_RETRY_INTERVAL_MS) {
             return;
         }
-        leaderNewsMs.put(groupId, nowMs);
+        lastLeaderRetryMs.put(groupId, nowMs);
         for (Call call : List.copyOf(active)) {
             if (call.state == Call.State.BACKOFF && call.groupId == groupId) {
                 route(call);
@@ -340,19 +349,20 @@ final class Dispatcher implements ConnectionManager.Events {
      * Handles a write whose session the nodes have evicted. If no other attempt is in doubt, the write was not applied
      * and is retried with a new tag. Otherwise its outcome is unknown (HAZARDS E4).
      */
-    private void sessionExpired(Call call, long rememberedFromMs) {
-        call.exposed--;
-        if (call.exposed > 0) {
-            call.exposed++;
-            finish(call, null, ErrorMessages.sessionExpired(call));
+    private void onSessionExpired(Call call, long rememberedFromMs) {
+        call.inDoubtAttempts--;
+        if (call.inDoubtAttempts > 0) {
+            call.inDoubtAttempts++;
+            finish(call, null, ErrorMessages.sessionExpiredError(call));
             return;
         }
         Session old = call.session;
-        if (!old.retired()) {
+        if (!old.isRetired()) {
             old.retire();
             sessions.put(
-                    call.shardId, old.next(transport.epochMs(), rememberedFromMs, call.backoffs, transport.random()));
-            releaseWindow(old);
+                    call.shardId,
+                    old.createReplacement(transport.epochMs(), rememberedFromMs, call.backoffs, transport.random()));
+            resumeWaitingWrites(old);
         }
         call.session = null;
         call.tag = null;
@@ -364,7 +374,7 @@ final class Dispatcher implements ConnectionManager.Events {
      * Refreshes the shard map when a shard's group cannot be reached. The group may have been removed, and its shards
      * moved, since the cached map was received.
      */
-    private void lookElsewhere(Call call, long nowMs) {
+    private void refreshMapForShard(Call call, long nowMs) {
         if (call.shardId >= 0) {
             refreshMap(nowMs);
         }
@@ -375,88 +385,89 @@ final class Dispatcher implements ConnectionManager.Events {
      * at a time, however many calls need it.
      */
     private void refreshMap(long nowMs) {
-        if (refreshing || nowMs < refreshedMs + ClientConfig.REFRESH_MS) {
+        if (refreshingMap || nowMs < lastMapRefreshMs + ClientConfig.MIN_MAP_REFRESH_INTERVAL_MS) {
             return;
         }
-        refreshing = true;
-        refreshedMs = nowMs;
+        refreshingMap = true;
+        lastMapRefreshMs = nowMs;
         Call.Builder builder = new Call.Builder("map", tag -> new Request.GetMap());
-        builder.timeoutMs = 2 * config.silentMs();
+        builder.timeoutMs = 2 * config.failoverTimeoutMs();
         Call refresh = new Call(this, builder);
         refresh.internal = true;
         refresh.startedMs = nowMs;
         refresh.deadlineMs = nowMs + refresh.timeoutMs;
-        refresh.rotation = nextRotation++ & 0xffff;
+        refresh.roundRobinIndex = nextRoundRobinIndex++ & 0xffff;
         admit(refresh);
     }
 
     @Override
-    public void mapChanged(ShardMap before) {
+    public void onMapChanged(ShardMap previous) {
         for (Call call : List.copyOf(active)) {
-            if (call.state == Call.State.NO_MAP) {
+            if (call.state == Call.State.AWAITING_MAP) {
                 route(call);
-            } else if (call.shardId >= 0 && before != null) {
-                follow(call, before);
+            } else if (call.shardId >= 0 && previous != null) {
+                rerouteAfterMapChange(call, previous);
             }
         }
     }
 
     /** Reroutes a waiting call to its shard's new owner, or to the target group of the shard's migration. */
-    private void follow(Call call, ShardMap before) {
-        ShardMap map = nodes.map();
-        boolean waits =
-                call.state == Call.State.BACKOFF || call.state == Call.State.PARKED || call.state == Call.State.SENT;
-        if (map.shardGroups()[call.shardId] != before.shardGroups()[call.shardId]) {
-            call.atTarget = false;
-            call.wrongGroups = 0;
+    private void rerouteAfterMapChange(Call call, ShardMap previous) {
+        ShardMap map = connections.map();
+        boolean isWaiting = call.state == Call.State.BACKOFF
+                || call.state == Call.State.AWAITING_CONNECTION
+                || call.state == Call.State.SENT;
+        if (map.shardGroups()[call.shardId] != previous.shardGroups()[call.shardId]) {
+            call.useMigrationTarget = false;
+            call.wrongGroupCount = 0;
         } else if (call.state == Call.State.BACKOFF
-                && (call.wrongGroups > 0 || call.groupId == Call.NOBODY)
-                && map.movingTo()[call.shardId] != before.movingTo()[call.shardId]) {
-            call.atTarget = true;
+                && (call.wrongGroupCount > 0 || call.groupId == Call.NO_OWNER)
+                && map.movingTo()[call.shardId] != previous.movingTo()[call.shardId]) {
+            call.useMigrationTarget = true;
         } else {
             return;
         }
-        if (waits) {
+        if (isWaiting) {
             // An attempt may still be pending at the old owner. Both have the same tag, so it is safe if both arrive.
             route(call);
         }
     }
 
     @Override
-    public void opened(NodeLink node) {
-        while (node.state == NodeLink.State.OPEN && !node.parked.isEmpty()) {
-            Call call = node.parked.poll();
-            call.parkedAt = null;
+    public void onConnected(NodeLink node) {
+        while (node.state == NodeLink.State.OPEN && !node.unsentCalls.isEmpty()) {
+            Call call = node.unsentCalls.poll();
+            call.awaitedLink = null;
             send(call, node);
         }
     }
 
     @Override
-    public void closed(NodeLink node, List<Call> parked, List<Call.Attempt> open) {
-        nodes.forgetLeader(node);
-        for (Call call : parked) {
-            call.parkedAt = null;
-            elsewhere(call);
+    public void onDisconnected(NodeLink node, List<Call> unsentCalls, List<Call.Attempt> pendingAttempts) {
+        connections.invalidateLeader(node);
+        for (Call call : unsentCalls) {
+            call.awaitedLink = null;
+            retryAfterDisconnect(call);
         }
-        for (Call.Attempt attempt : open) {
+        for (Call.Attempt attempt : pendingAttempts) {
             Call call = attempt.call;
-            call.open.remove(attempt);
+            call.pendingAttempts.remove(attempt);
             if (call.state == Call.State.SENT) {
-                elsewhere(call);
+                retryAfterDisconnect(call);
             }
         }
-        if (nodes.map() == null) {
-            giveUpIfHopeless();
-            nodes.seekMap(transport.nowMs());
+        if (connections.map() == null) {
+            failCallsIfBootstrapFailed();
+            connections.connectToNextEndpoint(transport.nowMs());
         }
     }
 
-    private void elsewhere(Call call) {
+    private void retryAfterDisconnect(Call call) {
         long nowMs = transport.nowMs();
-        if (call.fixed()) {
-            finish(call, null, ErrorMessages.atDeadline(call, nodes, nowMs));
-        } else if (call.hops < 3) {
-            call.hops++;
+        if (call.isPinnedToNode()) {
+            finish(call, null, ErrorMessages.timeoutError(call, connections, nowMs));
+        } else if (call.immediateRetries < 3) {
+            call.immediateRetries++;
             route(call);
         } else {
             backOff(call, nowMs);
@@ -467,113 +478,113 @@ final class Dispatcher implements ConnectionManager.Events {
      * Fails the calls that are waiting for the first shard map if every endpoint has failed with an error that retrying
      * will not fix.
      */
-    private void giveUpIfHopeless() {
+    private void failCallsIfBootstrapFailed() {
         for (Call call : List.copyOf(active)) {
-            if (call.state == Call.State.NO_MAP && nodes.areHopeless(call.startedMs)) {
-                finish(call, null, ErrorMessages.atDeadline(call, nodes, transport.nowMs()));
+            if (call.state == Call.State.AWAITING_MAP && connections.allEndpointsFailedPermanently(call.startedMs)) {
+                finish(call, null, ErrorMessages.timeoutError(call, connections, transport.nowMs()));
             }
         }
     }
 
-    private void wakeBy(long atMs) {
-        if (atMs < wakeAtMs) {
-            wakeAtMs = atMs;
+    private void scheduleTimerBy(long atMs) {
+        if (atMs < nextTimerMs) {
+            nextTimerMs = atMs;
             transport.wakeAt(atMs);
         }
     }
 
     /** Processes all retries, call deadlines and connection timeouts that are due, and schedules the next timer. */
-    void wake() {
+    void onTimer() {
         long nowMs = transport.nowMs();
-        wakeAtMs = Long.MAX_VALUE;
+        nextTimerMs = Long.MAX_VALUE;
         for (Call call : List.copyOf(active)) {
-            if (call.state != Call.State.DONE && call.nextMs <= nowMs) {
-                due(call, nowMs);
+            if (call.state != Call.State.DONE && call.nextCheckMs <= nowMs) {
+                processDueCall(call, nowMs);
             }
         }
         for (Iterator<Call> i = queued.iterator(); i.hasNext(); ) {
             Call call = i.next();
             if (call.deadlineMs <= nowMs) {
                 i.remove();
-                finish(call, null, ErrorMessages.neverTaken(call));
+                finish(call, null, ErrorMessages.queueTimeoutError(call));
             }
         }
-        for (NodeLink node : List.copyOf(nodes.all())) {
+        for (NodeLink node : List.copyOf(connections.allLinks())) {
             if (node.state == NodeLink.State.CONNECTING) {
                 long untilMs = node.connectStartedMs + config.requestTimeoutMs();
                 if (untilMs <= nowMs) {
-                    nodes.drop(node, "did not answer the greeting");
+                    connections.closeUnresponsive(node, "did not answer the greeting");
                 } else {
-                    wakeBy(untilMs);
+                    scheduleTimerBy(untilMs);
                 }
             }
         }
-        if (nodes.map() == null && !active.isEmpty()) {
-            nodes.seekMap(nowMs);
-            wakeBy(nowMs + config.nextEndpointMs());
+        if (connections.map() == null && !active.isEmpty()) {
+            connections.connectToNextEndpoint(nowMs);
+            scheduleTimerBy(nowMs + config.nextEndpointDelayMs());
         }
-        active.forEach(call -> wakeBy(call.nextMs));
-        queued.forEach(call -> wakeBy(call.deadlineMs));
+        active.forEach(call -> scheduleTimerBy(call.nextCheckMs));
+        queued.forEach(call -> scheduleTimerBy(call.deadlineMs));
     }
 
-    private void due(Call call, long nowMs) {
+    private void processDueCall(Call call, long nowMs) {
         if (call.deadlineMs <= nowMs) {
-            List<Call.Attempt> open = List.copyOf(call.open);
-            finish(call, null, ErrorMessages.atDeadline(call, nodes, nowMs));
-            for (Call.Attempt attempt : open) {
+            List<Call.Attempt> pendingAttempts = List.copyOf(call.pendingAttempts);
+            finish(call, null, ErrorMessages.timeoutError(call, connections, nowMs));
+            for (Call.Attempt attempt : pendingAttempts) {
                 NodeLink node = attempt.node;
-                if (node.state == NodeLink.State.OPEN && node.heardMs + config.requestTimeoutMs() <= nowMs) {
-                    nodes.drop(node, "did not respond");
+                if (node.state == NodeLink.State.OPEN && node.lastResponseMs + config.requestTimeoutMs() <= nowMs) {
+                    connections.closeUnresponsive(node, "did not respond");
                 }
             }
             return;
         }
-        boolean silent = call.state == Call.State.PARKED;
-        if (silent) {
-            suspect(call.parkedAt, nowMs);
+        boolean unresponsive = call.state == Call.State.AWAITING_CONNECTION;
+        if (unresponsive) {
+            markSuspect(call.awaitedLink, nowMs);
         }
-        for (Call.Attempt attempt : call.open) {
-            if (attempt.node.heardMs + config.silentMs() <= nowMs) {
-                suspect(attempt.node, nowMs);
-                silent = true;
+        for (Call.Attempt attempt : call.pendingAttempts) {
+            if (attempt.node.lastResponseMs + config.failoverTimeoutMs() <= nowMs) {
+                markSuspect(attempt.node, nowMs);
+                unresponsive = true;
             }
         }
-        if (silent) {
-            lookElsewhere(call, nowMs);
+        if (unresponsive) {
+            refreshMapForShard(call, nowMs);
         }
-        if (call.wrongGroups > 0 && call.state != Call.State.BACKOFF) {
+        if (call.wrongGroupCount > 0 && call.state != Call.State.BACKOFF) {
             // This group is unresponsive, and the migration's other group may be serving the shard.
-            routes.alternate(call);
+            router.switchMigrationGroup(call);
         }
         route(call);
     }
 
-    private void suspect(NodeLink node, long nowMs) {
-        node.suspectUntilMs = nowMs + 2 * config.silentMs();
+    private void markSuspect(NodeLink node, long nowMs) {
+        node.suspectUntilMs = nowMs + 2 * config.failoverTimeoutMs();
     }
 
     /** Completes a call and releases its resources. Exactly one of {@code result} and {@code failure} is non-null. */
     private void finish(Call call, Result result, KvException failure) {
         call.state = Call.State.DONE;
-        for (Call.Attempt attempt : call.open) {
-            attempt.node.open.remove(attempt.correlationId);
+        for (Call.Attempt attempt : call.pendingAttempts) {
+            attempt.node.pendingAttempts.remove(attempt.correlationId);
         }
-        call.open.clear();
-        call.unpark();
-        if (call.slot >= 0) {
+        call.pendingAttempts.clear();
+        call.stopAwaitingConnection();
+        if (call.activeIndex >= 0) {
             Call last = active.remove(active.size() - 1);
             if (last != call) {
-                active.set(call.slot, last);
-                last.slot = call.slot;
+                active.set(call.activeIndex, last);
+                last.activeIndex = call.activeIndex;
             }
         }
         if (call.session != null) {
-            settle(call, failure);
+            releaseSequenceNumber(call, failure);
         }
         if (call.internal) {
-            refreshing = false;
+            refreshingMap = false;
         } else {
-            finished.run();
+            onCallFinished.run();
         }
         if (failure == null) {
             call.future.complete(result);
@@ -598,19 +609,19 @@ final class Dispatcher implements ConnectionManager.Events {
      * Releases a finished write's sequence number. If the outcome is unknown, the session is retired instead, because
      * the write may still be retried with its request id.
      */
-    private void settle(Call call, KvException failure) {
+    private void releaseSequenceNumber(Call call, KvException failure) {
         if (failure != null && failure.outcome() == KvException.Outcome.UNKNOWN) {
             call.session.retire();
         } else {
-            call.session.answered(call.tag.seq());
+            call.session.markCompleted(call.tag.seq());
         }
-        releaseWindow(call.session);
+        resumeWaitingWrites(call.session);
     }
 
-    private void releaseWindow(Session session) {
-        while (!session.waiting.isEmpty() && (session.retired() || session.hasRoom())) {
-            Call call = session.waiting.poll();
-            if (call.state == Call.State.WINDOW) {
+    private void resumeWaitingWrites(Session session) {
+        while (!session.waitingWrites.isEmpty() && (session.isRetired() || session.hasWindowCapacity())) {
+            Call call = session.waitingWrites.poll();
+            if (call.state == Call.State.AWAITING_WINDOW) {
                 route(call);
             }
         }
@@ -620,14 +631,14 @@ final class Dispatcher implements ConnectionManager.Events {
      * Fails all unfinished calls and rejects new ones. {@code failureMapper} receives each call with its default
      * "client closed" exception, and returns the exception to fail it with.
      */
-    void close(BiFunction<Call, KvException, KvException> failure) {
+    void close(BiFunction<Call, KvException, KvException> failureMapper) {
         closed = true;
-        List<Call> rest = new ArrayList<>(active);
-        rest.addAll(queued);
+        List<Call> unfinished = new ArrayList<>(active);
+        unfinished.addAll(queued);
         queued.clear();
-        for (Call call : rest) {
+        for (Call call : unfinished) {
             if (call.state != Call.State.DONE) {
-                finish(call, null, failure.apply(call, ErrorMessages.closed(call)));
+                finish(call, null, failureMapper.apply(call, ErrorMessages.clientClosedError(call)));
             }
         }
     }

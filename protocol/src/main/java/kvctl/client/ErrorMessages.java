@@ -19,7 +19,7 @@ import kvctl.protocol.Tls;
  * hint may say what to do next.
  */
 final class ErrorMessages {
-    private static final int KEY_SHOWN = 40;
+    private static final int MAX_DISPLAYED_KEY_LENGTH = 40;
 
     private ErrorMessages() {}
 
@@ -27,58 +27,58 @@ final class ErrorMessages {
      * Unwraps the {@link KvException} from a failure that a future or callback reported. Any other exception is a bug
      * and is wrapped as an internal error.
      */
-    static KvException behind(Throwable thrown) {
+    static KvException unwrap(Throwable thrown) {
         Throwable cause = thrown;
         while (cause instanceof CompletionException && cause.getCause() != null) {
             cause = cause.getCause();
         }
-        return cause instanceof KvException known ? known : bug(cause, KvException.Outcome.UNKNOWN, null);
+        return cause instanceof KvException known ? known : internalError(cause, KvException.Outcome.UNKNOWN, null);
     }
 
-    static KvException bug(Throwable cause, KvException.Outcome outcome, RequestId id) {
-        KvException bug = new KvException(KvException.Code.INTERNAL, outcome, "Internal error: " + cause, null, id);
-        bug.initCause(cause);
-        return bug;
+    static KvException internalError(Throwable cause, KvException.Outcome outcome, RequestId id) {
+        KvException error = new KvException(KvException.Code.INTERNAL, outcome, "Internal error: " + cause, null, id);
+        error.initCause(cause);
+        return error;
     }
 
-    static KvException interrupted() {
+    static KvException interruptedError() {
         String message = "Interrupted while waiting for an answer; a write may still be applied.";
         return new KvException(KvException.Code.UNKNOWN, KvException.Outcome.UNKNOWN, message, null, null);
     }
 
-    static KvException of(Call call, KvException.Code code, String message) {
-        if (call.write && call.exposed > 0) {
-            return unknown(call, open(message) + "; it may still be applied");
+    static KvException errorFor(Call call, KvException.Code code, String message) {
+        if (call.isWrite && call.inDoubtAttempts > 0) {
+            return unknownWriteError(call, stripFinalPeriod(message) + "; it may still be applied");
         }
-        if (call.change && call.exposed > 0) {
-            return unknownChange(call, open(message));
+        if (call.isConfigChange && call.inDoubtAttempts > 0) {
+            return unknownConfigChangeError(call, stripFinalPeriod(message));
         }
-        return KvException.definite(code, message);
+        return KvException.notApplied(code, message);
     }
 
-    private static String keysHint(String problem) {
+    private static String credentialsHint(String problem) {
         return problem.contains(Tls.EXPIRED)
                 ? "renew the nodes' certificates with kvctl cluster certs --days 365, and restart the nodes with --at-once"
                 : "the user who started the cluster has its token and certificates: --token-file FILE, --tls FOLDER";
     }
 
-    static KvException refused(Call call, NodeLink node, Response.Refused refused) {
-        KvException.Code code = codeOf(refused.code());
+    static KvException rejectionError(Call call, NodeLink node, Response.Refused refused) {
+        KvException.Code code = errorCodeOf(refused.code());
         if (code == KvException.Code.FORBIDDEN) {
             return new KvException(
-                    code, KvException.Outcome.NOT_APPLIED, refused.message(), keysHint(refused.message()), null);
+                    code, KvException.Outcome.NOT_APPLIED, refused.message(), credentialsHint(refused.message()), null);
         }
-        boolean onlyRefused = code == KvException.Code.CONFLICT && call.exposed <= 1;
-        if (call.repeated && (code == KvException.Code.BAD_REQUEST || onlyRefused)) {
+        boolean isCleanConflict = code == KvException.Code.CONFLICT && call.inDoubtAttempts <= 1;
+        if (call.hasCallerRequestId && (code == KvException.Code.BAD_REQUEST || isCleanConflict)) {
             // Any earlier attempt with this id was rejected in the same way.
-            return KvException.definite(code, refused.message());
+            return KvException.notApplied(code, refused.message());
         }
-        boolean byTheCluster = code == KvException.Code.BAD_REQUEST || code == KvException.Code.CONFLICT;
-        return of(call, code, byTheCluster ? refused.message() : node.name + ": " + refused.message());
+        boolean isClusterWide = code == KvException.Code.BAD_REQUEST || code == KvException.Code.CONFLICT;
+        return errorFor(call, code, isClusterWide ? refused.message() : node.name + ": " + refused.message());
     }
 
-    private static KvException.Code codeOf(Response.Code refusal) {
-        return switch (refusal) {
+    private static KvException.Code errorCodeOf(Response.Code rejectionCode) {
+        return switch (rejectionCode) {
             case BAD_REQUEST -> KvException.Code.BAD_REQUEST;
             case FORBIDDEN -> KvException.Code.FORBIDDEN;
             case BUSY -> KvException.Code.BUSY;
@@ -90,81 +90,97 @@ final class ErrorMessages {
         };
     }
 
-    static KvException sessionExpired(Call call) {
-        String what = call.repeated
+    static KvException sessionExpiredError(Call call) {
+        String detail = call.hasCallerRequestId
                 ? " can't be repeated, because the nodes no longer know its request id; it may have been applied."
                 : " was sent again after its session had expired; it may have been applied.";
         return new KvException(
-                KvException.Code.UNKNOWN, KvException.Outcome.UNKNOWN, what(call) + what, readHint(call), null);
+                KvException.Code.UNKNOWN,
+                KvException.Outcome.UNKNOWN,
+                describeCall(call) + detail,
+                verifyCommandHint(call),
+                null);
     }
 
-    static KvException closed(Call call) {
-        return of(call, KvException.Code.CLOSED, "The client was closed before " + what(call) + " was answered.");
+    static KvException clientClosedError(Call call) {
+        return errorFor(
+                call, KvException.Code.CLOSED, "The client was closed before " + describeCall(call) + " was answered.");
     }
 
-    static KvException neverTaken(Call call) {
-        return of(
+    static KvException queueTimeoutError(Call call) {
+        return errorFor(
                 call,
                 KvException.Code.BUSY,
-                what(call) + " waited " + seconds(call.timeoutMs) + " in this client, behind other requests.");
+                describeCall(call) + " waited " + formatSeconds(call.timeoutMs)
+                        + " in this client, behind other requests.");
     }
 
     /**
      * Returns the error for a call that was not sent because its shared deadline had passed or its caller had cancelled
      * it.
      */
-    static KvException tooLate(Call call) {
-        return of(call, KvException.Code.TIMED_OUT, what(call) + " was not sent, because its time limit had passed.");
+    static KvException deadlinePassedError(Call call) {
+        return errorFor(
+                call,
+                KvException.Code.TIMED_OUT,
+                describeCall(call) + " was not sent, because its time limit had passed.");
     }
 
     /** Returns the error for a call that has timed out, or that cannot reach any node that could serve it. */
-    static KvException atDeadline(Call call, ConnectionManager nodes, long nowMs) {
-        if (call.write && call.exposed > 0) {
-            return unknown(
+    static KvException timeoutError(Call call, ConnectionManager connections, long nowMs) {
+        if (call.isWrite && call.inDoubtAttempts > 0) {
+            return unknownWriteError(
                     call,
-                    what(call) + " timed out after " + seconds(nowMs - call.startedMs) + "; it may still be applied");
+                    describeCall(call) + " timed out after " + formatSeconds(nowMs - call.startedMs)
+                            + "; it may still be applied");
         }
-        if (call.change && call.exposed > 0) {
-            return unknownChange(call, what(call) + " timed out after " + seconds(nowMs - call.startedMs));
+        if (call.isConfigChange && call.inDoubtAttempts > 0) {
+            return unknownConfigChangeError(
+                    call, describeCall(call) + " timed out after " + formatSeconds(nowMs - call.startedMs));
         }
-        if (call.lastCode == Response.Code.TOO_OLD || call.fixed() && call.lastCode != null && call.open.isEmpty()) {
-            return notYet(call, nowMs);
+        if (call.lastRejectionCode == Response.Code.TOO_OLD
+                || call.isPinnedToNode() && call.lastRejectionCode != null && call.pendingAttempts.isEmpty()) {
+            return readNotServedError(call, nowMs);
         }
-        if (call.fixed()) {
-            NodeLink node = call.fixedAddress != null ? nodes.at(call.fixedAddress) : nodes.byId(call.fixedNode);
+        if (call.isPinnedToNode()) {
+            NodeLink node = call.pinnedAddress != null
+                    ? connections.linkByAddress(call.pinnedAddress)
+                    : connections.linkById(call.pinnedNodeId);
             if (node != null) {
-                return oneNode(node, call, nowMs);
+                return singleNodeError(node, call, nowMs);
             }
         }
-        if (nodes.map() == null) {
-            return noMap(call, nodes, nowMs);
+        if (connections.map() == null) {
+            return bootstrapError(call, connections, nowMs);
         }
         if (call.groupId == Call.NO_GROUP) {
-            return KvException.definite(
+            return KvException.notApplied(
                     KvException.Code.UNREACHABLE,
-                    "No node answered" + (call.key == null ? "" : " " + what(call)) + ". " + waited(call, nowMs));
+                    "No node answered" + (call.key == null ? "" : " " + describeCall(call)) + ". "
+                            + formatWaitTime(call, nowMs));
         }
-        if (nodes.group(call.groupId) == null) {
-            return nobody(call, nodes, nowMs);
+        if (connections.group(call.groupId) == null) {
+            return noOwnerError(call, connections, nowMs);
         }
-        return call.lastCode == Response.Code.WRONG_GROUP && call.shardId >= 0
-                ? notServed(call, nodes, nowMs)
-                : noLeader(call, nodes, nowMs);
+        return call.lastRejectionCode == Response.Code.WRONG_GROUP && call.shardId >= 0
+                ? shardNotServedError(call, connections, nowMs)
+                : groupUnavailableError(call, connections, nowMs);
     }
 
     /**
      * Returns the error for a read that the eligible nodes responded to, but could not serve with the requested
      * consistency.
      */
-    private static KvException notYet(Call call, long nowMs) {
-        String who = call.fixed() ? "" : "No replica of shard " + call.shardId + " is as fresh as requested: ";
+    private static KvException readNotServedError(Call call, long nowMs) {
+        String prefix =
+                call.isPinnedToNode() ? "" : "No replica of shard " + call.shardId + " is as fresh as requested: ";
         // Avoid repeating the node's name, which its own messages start with.
-        String said = open(call.lastRefusal).replaceFirst("^(\\S+): \\1 ", "$1 ");
+        String rejection = stripFinalPeriod(call.lastRejection).replaceFirst("^(\\S+): \\1 ", "$1 ");
         return new KvException(
-                codeOf(call.lastCode),
+                errorCodeOf(call.lastRejectionCode),
                 KvException.Outcome.NOT_APPLIED,
-                who + said + ". " + waited(call, nowMs),
-                call.fixed()
+                prefix + rejection + ". " + formatWaitTime(call, nowMs),
+                call.isPinnedToNode()
                         ? "another node may answer: leave out --from"
                         : "allow an older answer with --read stale:TIME, or leave out --read",
                 null);
@@ -174,17 +190,17 @@ final class ErrorMessages {
      * Returns the error for a call whose shard has no owner, or whose group has been removed from the shard map since
      * the call was routed.
      */
-    private static KvException nobody(Call call, ConnectionManager nodes, long nowMs) {
+    private static KvException noOwnerError(Call call, ConnectionManager connections, long nowMs) {
         if (call.shardId < 0) {
-            return KvException.definite(KvException.Code.BAD_REQUEST, name(call) + " no longer exists.");
+            return KvException.notApplied(KvException.Code.BAD_REQUEST, describeTarget(call) + " no longer exists.");
         }
-        boolean none = nodes.map().dataGroups().isEmpty();
+        boolean hasNoGroups = connections.map().dataGroups().isEmpty();
         return new KvException(
                 KvException.Code.NO_LEADER,
                 KvException.Outcome.NOT_APPLIED,
-                name(call) + " belongs to no group" + (none ? ": there are no groups yet" : "") + ". "
-                        + waited(call, nowMs),
-                none ? "kvctl join GROUP NODE..." : "kvctl shards",
+                describeTarget(call) + " belongs to no group" + (hasNoGroups ? ": there are no groups yet" : "") + ". "
+                        + formatWaitTime(call, nowMs),
+                hasNoGroups ? "kvctl join GROUP NODE..." : "kvctl shards",
                 null);
     }
 
@@ -192,181 +208,190 @@ final class ErrorMessages {
      * Returns the error for a call whose last rejection was WRONG_GROUP: either the shard is migrating or the shard map
      * is out of date.
      */
-    private static KvException notServed(Call call, ConnectionManager nodes, long nowMs) {
-        ShardMap.Group owner = nodes.map().owner(call.shardId);
-        ShardMap.Group target = nodes.map().taker(call.shardId);
-        boolean moves = target != null;
+    private static KvException shardNotServedError(Call call, ConnectionManager connections, long nowMs) {
+        ShardMap.Group owner = connections.map().owner(call.shardId);
+        ShardMap.Group target = connections.map().taker(call.shardId);
+        boolean isMigrating = target != null;
         boolean owned = owner != null;
-        String what = moves
+        String detail = isMigrating
                 ? " is moving " + (owned ? "from " + owner.name() + " " : "") + "to " + target.name()
                 : " is not served by " + (owned ? owner.name() : "any group");
         return new KvException(
                 KvException.Code.NO_LEADER,
                 KvException.Outcome.NOT_APPLIED,
-                name(call) + what + " (last answer: " + call.lastRefusal + "). " + waited(call, nowMs),
-                moves ? "kvctl migrations" : "kvctl shards",
+                describeTarget(call) + detail + " (last answer: " + call.lastRejection + "). "
+                        + formatWaitTime(call, nowMs),
+                isMigrating ? "kvctl migrations" : "kvctl shards",
                 null);
     }
 
-    private static KvException unknownChange(Call call, String message) {
+    private static KvException unknownConfigChangeError(Call call, String message) {
         return new KvException(
                 KvException.Code.UNKNOWN,
                 KvException.Outcome.UNKNOWN,
                 message + "; it may still take effect.",
-                call.verb.equals("migrate") ? "kvctl migrations" : "kvctl query",
+                call.operationName.equals("migrate") ? "kvctl migrations" : "kvctl query",
                 null);
     }
 
-    private static String open(String message) {
+    private static String stripFinalPeriod(String message) {
         return message.endsWith(".") ? message.substring(0, message.length() - 1) : message;
     }
 
-    private static String name(Call call) {
+    private static String describeTarget(Call call) {
         return call.shardId >= 0
                 ? "Shard " + call.shardId
                 : call.groupId == ShardMap.CONTROLLER ? "The controller" : "Group " + call.groupId;
     }
 
-    private static KvException unknown(Call call, String message) {
+    private static KvException unknownWriteError(Call call, String message) {
         if (call.tag == null) {
             throw new IllegalStateException("exposed without a tag");
         }
-        if (call.toProgram) {
+        if (call.targetsExternalProgram) {
             return new KvException(
-                    KvException.Code.UNKNOWN, KvException.Outcome.UNKNOWN, message + ".", readHint(call), null);
+                    KvException.Code.UNKNOWN,
+                    KvException.Outcome.UNKNOWN,
+                    message + ".",
+                    verifyCommandHint(call),
+                    null);
         }
         RequestId id = RequestId.of(call.tag);
         return new KvException(
                 KvException.Code.UNKNOWN,
                 KvException.Outcome.UNKNOWN,
                 message + " (request " + id + ").",
-                "repeat with --request-id " + id + " (it takes effect at most once), or check: " + readHint(call),
+                "repeat with --request-id " + id + " (it takes effect at most once), or check: "
+                        + verifyCommandHint(call),
                 id);
     }
 
-    private static String readHint(Call call) {
-        return call.key == null ? "kvctl shards" : "kvctl get " + shown(call.key);
+    private static String verifyCommandHint(Call call) {
+        return call.key == null ? "kvctl shards" : "kvctl get " + formatKey(call.key);
     }
 
-    private static KvException noMap(Call call, ConnectionManager nodes, long nowMs) {
-        List<NodeLink> endpoints = nodes.endpoints();
+    private static KvException bootstrapError(Call call, ConnectionManager connections, long nowMs) {
+        List<NodeLink> endpoints = connections.endpoints();
         KvException.Code code = KvException.Code.UNREACHABLE;
         for (NodeLink endpoint : endpoints) {
-            code = endpoint.problemKind != null && endpoint.problemKind.isFinal() ? codeOf(endpoint) : code;
+            code = endpoint.problemKind != null && endpoint.problemKind.isPermanent() ? errorCodeOf(endpoint) : code;
         }
         if (endpoints.size() == 1 || code == KvException.Code.FORBIDDEN) {
-            return oneNode(endpoints.get(0), call, nowMs);
+            return singleNodeError(endpoints.get(0), call, nowMs);
         }
-        return KvException.definite(
+        return KvException.notApplied(
                 code,
-                "None of the " + endpoints.size() + " nodes responds: " + problems(endpoints) + ". "
-                        + waited(call, nowMs));
+                "None of the " + endpoints.size() + " nodes responds: " + describeNodeProblems(endpoints) + ". "
+                        + formatWaitTime(call, nowMs));
     }
 
-    private static KvException.Code codeOf(NodeLink node) {
-        if (node.problemKind != null && node.problemKind.isFinal()) {
+    private static KvException.Code errorCodeOf(NodeLink node) {
+        if (node.problemKind != null && node.problemKind.isPermanent()) {
             boolean forbidden = node.problemKind == Transport.Closed.FORBIDDEN;
             return forbidden ? KvException.Code.FORBIDDEN : KvException.Code.WRONG_CLUSTER;
         }
-        boolean gone = node.problem != null
+        boolean disconnected = node.problem != null
                 && node.state == NodeLink.State.IDLE
                 && node.problemKind != Transport.Closed.SILENT;
-        return gone ? KvException.Code.UNREACHABLE : KvException.Code.TIMED_OUT;
+        return disconnected ? KvException.Code.UNREACHABLE : KvException.Code.TIMED_OUT;
     }
 
-    private static KvException oneNode(NodeLink node, Call call, long nowMs) {
-        boolean gone = node.problem != null && node.state == NodeLink.State.IDLE;
-        String what = gone ? open(node.problem) : "did not respond within " + seconds(nowMs - call.startedMs);
-        KvException.Code code = codeOf(node);
+    private static KvException singleNodeError(NodeLink node, Call call, long nowMs) {
+        boolean disconnected = node.problem != null && node.state == NodeLink.State.IDLE;
+        String detail = disconnected
+                ? stripFinalPeriod(node.problem)
+                : "did not respond within " + formatSeconds(nowMs - call.startedMs);
+        KvException.Code code = errorCodeOf(node);
         return new KvException(
                 code,
                 KvException.Outcome.NOT_APPLIED,
-                node.nameAndAddress() + " " + what + ".",
-                code == KvException.Code.FORBIDDEN ? keysHint(what) : null,
+                node.nameAndAddress() + " " + detail + ".",
+                code == KvException.Code.FORBIDDEN ? credentialsHint(detail) : null,
                 null);
     }
 
-    private static KvException noLeader(Call call, ConnectionManager nodes, long nowMs) {
-        List<NodeLink> answering = new ArrayList<>();
+    private static KvException groupUnavailableError(Call call, ConnectionManager connections, long nowMs) {
+        List<NodeLink> responding = new ArrayList<>();
         List<NodeLink> down = new ArrayList<>();
-        ShardMap.Group group = nodes.group(call.groupId);
+        ShardMap.Group group = connections.group(call.groupId);
         List<Integer> replicas = group.nodeIds();
         for (int nodeId : replicas) {
-            NodeLink node = nodes.byId(nodeId);
+            NodeLink node = connections.linkById(nodeId);
             if (node == null) {
                 continue;
             }
-            boolean silent = call.hasOpenAttemptAt(node) && node.heardMs < nowMs - call.timeoutMs / 2;
-            if (node.state == NodeLink.State.OPEN && node.heardMs >= call.startedMs && !silent) {
-                answering.add(node);
-            } else if (node.problem != null || node.state == NodeLink.State.CONNECTING || silent) {
+            boolean unresponsive = call.hasPendingAttemptAt(node) && node.lastResponseMs < nowMs - call.timeoutMs / 2;
+            if (node.state == NodeLink.State.OPEN && node.lastResponseMs >= call.startedMs && !unresponsive) {
+                responding.add(node);
+            } else if (node.problem != null || node.state == NodeLink.State.CONNECTING || unresponsive) {
                 down.add(node);
             }
         }
-        String shard = call.toProgram ? "The cluster" : name(call);
-        String waited = waited(call, nowMs);
-        boolean areGone = down.stream().allMatch(node -> codeOf(node) == KvException.Code.UNREACHABLE);
-        if (down.size() == replicas.size() && (areGone || call.lastCode == null)) {
+        String subject = call.targetsExternalProgram ? "The cluster" : describeTarget(call);
+        String waited = formatWaitTime(call, nowMs);
+        boolean allUnreachable = down.stream().allMatch(node -> errorCodeOf(node) == KvException.Code.UNREACHABLE);
+        if (down.size() == replicas.size() && (allUnreachable || call.lastRejectionCode == null)) {
             // A node that rejected the call earlier is only busy.
-            return KvException.definite(
-                    KvException.Code.UNREACHABLE, shard + " can't be reached: " + problems(down) + ". " + waited);
+            return KvException.notApplied(
+                    KvException.Code.UNREACHABLE,
+                    subject + " can't be reached: " + describeNodeProblems(down) + ". " + waited);
         }
         if (replicas.size() - down.size() < group.majority()) {
-            String up = answering.isEmpty() ? "" : names(answering) + " up; ";
-            return KvException.definite(
+            String up = responding.isEmpty() ? "" : joinNodeNames(responding) + " up; ";
+            return KvException.notApplied(
                     KvException.Code.NO_QUORUM,
-                    shard + " has no quorum: " + (replicas.size() - down.size()) + " of " + replicas.size()
-                            + " replicas answer (" + up + problems(down) + "). " + waited);
+                    subject + " has no quorum: " + (replicas.size() - down.size()) + " of " + replicas.size()
+                            + " replicas answer (" + up + describeNodeProblems(down) + "). " + waited);
         }
-        if (call.lastCode == Response.Code.BUSY) {
-            return KvException.definite(
+        if (call.lastRejectionCode == Response.Code.BUSY) {
+            return KvException.notApplied(
                     KvException.Code.BUSY,
-                    shard + " accepts no more requests now (" + call.lastRefusal.replaceAll("\\.$", "") + "). "
+                    subject + " accepts no more requests now (" + call.lastRejection.replaceAll("\\.$", "") + "). "
                             + waited);
         }
-        if (!call.open.isEmpty()) {
-            String name = call.open.get(0).node.name;
-            return KvException.definite(
+        if (!call.pendingAttempts.isEmpty()) {
+            String name = call.pendingAttempts.get(0).node.name;
+            return KvException.notApplied(
                     KvException.Code.TIMED_OUT,
-                    what(call) + " timed out after " + seconds(nowMs - call.startedMs) + ": " + name
+                    describeCall(call) + " timed out after " + formatSeconds(nowMs - call.startedMs) + ": " + name
                             + " did not respond.");
         }
-        String last = call.lastRefusal == null ? "" : " (last answer: " + call.lastRefusal + ")";
-        return KvException.definite(
+        String last = call.lastRejection == null ? "" : " (last answer: " + call.lastRejection + ")";
+        return KvException.notApplied(
                 KvException.Code.NO_LEADER,
-                shard + " has no leader: " + answering.size() + " of " + replicas.size() + " replicas answer" + last
+                subject + " has no leader: " + responding.size() + " of " + replicas.size() + " replicas answer" + last
                         + ". " + waited);
     }
 
     /**
      * Lists nodes grouped by their connection problem, for example "n1, n5 refused the connection; n2 did not respond".
      */
-    private static String problems(List<NodeLink> nodes) {
+    private static String describeNodeProblems(List<NodeLink> nodes) {
         Map<String, List<NodeLink>> byProblem = new LinkedHashMap<>();
         for (NodeLink node : nodes) {
             String problem = node.problem == null ? "did not respond" : node.problem;
             byProblem.computeIfAbsent(problem, p -> new ArrayList<>()).add(node);
         }
         StringJoiner all = new StringJoiner("; ");
-        byProblem.forEach((problem, having) -> all.add(names(having) + " " + problem));
+        byProblem.forEach((problem, affected) -> all.add(joinNodeNames(affected) + " " + problem));
         return all.toString();
     }
 
-    private static String names(List<NodeLink> nodes) {
+    private static String joinNodeNames(List<NodeLink> nodes) {
         StringJoiner names = new StringJoiner(", ");
         nodes.forEach(node -> names.add(node.name));
         return names.toString();
     }
 
-    private static String what(Call call) {
-        return call.key == null ? call.verb : call.verb + " '" + shown(call.key) + "'";
+    private static String describeCall(Call call) {
+        return call.key == null ? call.operationName : call.operationName + " '" + formatKey(call.key) + "'";
     }
 
-    private static String waited(Call call, long nowMs) {
-        return "Waited " + seconds(nowMs - call.startedMs) + ".";
+    private static String formatWaitTime(Call call, long nowMs) {
+        return "Waited " + formatSeconds(nowMs - call.startedMs) + ".";
     }
 
-    private static String seconds(long ms) {
+    private static String formatSeconds(long ms) {
         return String.format(Locale.ROOT, "%.1f s", ms / 1000.0);
     }
 
@@ -374,7 +399,7 @@ final class ErrorMessages {
      * Formats a key for an error message. Long keys are truncated, control characters are escaped as {@code \xHH}, and
      * a key that is not valid UTF-8 is decoded as ISO-8859-1.
      */
-    static String shown(byte[] key) {
+    static String formatKey(byte[] key) {
         StringBuilder out = new StringBuilder();
         String text;
         try {
@@ -385,7 +410,7 @@ final class ErrorMessages {
         } catch (CharacterCodingException e) {
             text = new String(key, StandardCharsets.ISO_8859_1);
         }
-        for (int i = 0; i < text.length() && i < KEY_SHOWN; i++) {
+        for (int i = 0; i < text.length() && i < MAX_DISPLAYED_KEY_LENGTH; i++) {
             char c = text.charAt(i);
             if (c < ' ' || c >= 0x7f && c < 0xa0) {
                 out.append(String.format(Locale.ROOT, "\\x%02x", (int) c));
@@ -393,6 +418,6 @@ final class ErrorMessages {
                 out.append(c);
             }
         }
-        return text.length() > KEY_SHOWN ? out + "..." : out.toString();
+        return text.length() > MAX_DISPLAYED_KEY_LENGTH ? out + "..." : out.toString();
     }
 }

@@ -37,13 +37,13 @@ public final class KvClient implements AutoCloseable {
     private final Transport transport;
     private final ClientConfig config;
     private final Dispatcher dispatcher;
-    private final AtomicInteger waiting;
+    private final AtomicInteger pendingCalls;
     private final Reads reads;
     private final Ack ack;
-    private final SharedDeadline task;
+    private final SharedDeadline sharedDeadline;
     private final boolean zeroCopy;
     /** One year. Request timeouts are capped at this value so that deadlines cannot overflow. */
-    private static final long LONGEST_MS = 365L * 24 * 3_600_000;
+    private static final long MAX_REQUEST_TIMEOUT_MS = 365L * 24 * 3_600_000;
 
     private volatile long requestTimeoutMs;
 
@@ -52,24 +52,24 @@ public final class KvClient implements AutoCloseable {
         this.config = config;
         this.transport = transport;
         this.requestTimeoutMs = config.requestTimeoutMs();
-        this.waiting = new AtomicInteger();
+        this.pendingCalls = new AtomicInteger();
         this.reads = null;
         this.ack = null;
-        this.task = SharedDeadline.NONE;
-        this.dispatcher = new Dispatcher(transport, config, waiting::decrementAndGet);
-        transport.start(dispatcher::wake, this::broken);
+        this.sharedDeadline = SharedDeadline.NONE;
+        this.dispatcher = new Dispatcher(transport, config, pendingCalls::decrementAndGet);
+        transport.start(dispatcher::onTimer, this::onTransportFailure);
     }
 
-    private KvClient(KvClient same, Reads reads, Ack ack, SharedDeadline task) {
-        this.zeroCopy = same.zeroCopy;
-        this.config = same.config;
-        this.transport = same.transport;
-        this.requestTimeoutMs = same.requestTimeoutMs;
-        this.waiting = same.waiting;
+    private KvClient(KvClient parent, Reads reads, Ack ack, SharedDeadline sharedDeadline) {
+        this.zeroCopy = parent.zeroCopy;
+        this.config = parent.config;
+        this.transport = parent.transport;
+        this.requestTimeoutMs = parent.requestTimeoutMs;
+        this.pendingCalls = parent.pendingCalls;
         this.reads = reads;
         this.ack = ack;
-        this.task = task;
-        this.dispatcher = same.dispatcher;
+        this.sharedDeadline = sharedDeadline;
+        this.dispatcher = parent.dispatcher;
     }
 
     /**
@@ -86,7 +86,7 @@ public final class KvClient implements AutoCloseable {
 
     /** Sets the timeout for subsequent requests. */
     public void setRequestTimeoutMs(long timeoutMs) {
-        requestTimeoutMs = Math.min(timeoutMs, LONGEST_MS);
+        requestTimeoutMs = Math.min(timeoutMs, MAX_REQUEST_TIMEOUT_MS);
     }
 
     /**
@@ -98,7 +98,7 @@ public final class KvClient implements AutoCloseable {
      *     configured otherwise
      */
     public KvClient with(Reads newReads) {
-        return new KvClient(this, newReads, ack, task);
+        return new KvClient(this, newReads, ack, sharedDeadline);
     }
 
     /**
@@ -109,7 +109,7 @@ public final class KvClient implements AutoCloseable {
      *     unless configured otherwise
      */
     public KvClient with(Ack newAck) {
-        return new KvClient(this, reads, newAck, task);
+        return new KvClient(this, reads, newAck, sharedDeadline);
     }
 
     /**
@@ -117,8 +117,8 @@ public final class KvClient implements AutoCloseable {
      * is sent once {@code cancelled} returns true. The view shares this client's connections and session watermarks,
      * and is closed together with it.
      */
-    public KvClient during(long timeMs, BooleanSupplier gone) {
-        return new KvClient(this, reads, ack, new SharedDeadline(transport.nowMs() + timeMs, gone));
+    public KvClient during(long timeMs, BooleanSupplier cancelled) {
+        return new KvClient(this, reads, ack, new SharedDeadline(transport.nowMs() + timeMs, cancelled));
     }
 
     /**
@@ -138,7 +138,8 @@ public final class KvClient implements AutoCloseable {
     }
 
     private CompletableFuture<Result> startRead(Op op, byte[] key) {
-        return ask(op, reading(new Call.Builder(op.word(), tag -> new Request.Get(op, key))), key, null);
+        return startKeyOperation(
+                op, applyReadOptions(new Call.Builder(op.word(), tag -> new Request.Get(op, key))), key, null);
     }
 
     /**
@@ -162,7 +163,7 @@ public final class KvClient implements AutoCloseable {
                 new Call.Builder(op.word(), tag -> Request.Write.of(op, tag, key, expectedVersion, value));
         builder.ack = ack;
         builder.requestId = id;
-        return ask(op, builder, key, value);
+        return startKeyOperation(op, builder, key, value);
     }
 
     public CompletableFuture<Result> putAsync(byte[] key, byte[] value) {
@@ -220,11 +221,11 @@ public final class KvClient implements AutoCloseable {
     }
 
     private CompletableFuture<Result> startTxn(Txn txn, RequestId id) {
-        Call.Builder builder = new Call.Builder(Call.verb(txn), tag -> new Request.Transact(tag, txn));
+        Call.Builder builder = new Call.Builder(Call.operationName(txn), tag -> new Request.Transact(tag, txn));
         builder.key = txn.firstKey();
-        builder.write = true;
+        builder.isWrite = true;
         builder.requestId = id;
-        return startUnless(txn.problem(), builder);
+        return startIfValid(txn.problem(), builder);
     }
 
     public Result txn(Txn txn) {
@@ -234,7 +235,7 @@ public final class KvClient implements AutoCloseable {
     /** Writes a key with a TTL. The key expires once {@code ttl} has elapsed, and never earlier. */
     public Result put(String key, String value, Duration ttl) {
         if (ttl.toMillis() < 1) {
-            throw KvException.definite(KvException.Code.BAD_REQUEST, "A key lives for at least 1 ms.");
+            throw KvException.notApplied(KvException.Code.BAD_REQUEST, "A key lives for at least 1 ms.");
         }
         return await(startTxn(Txn.of(Txn.Write.put(utf8(key), utf8(value), ttl.toMillis())), null));
     }
@@ -243,8 +244,8 @@ public final class KvClient implements AutoCloseable {
      * Atomically adds {@code delta} to the integer stored at a key and returns the new value. A missing key counts as
      * 0.
      */
-    public long incr(String key, long by) {
-        return await(startTxn(Txn.of(Txn.Write.incr(utf8(key), by)), null)).sum();
+    public long incr(String key, long delta) {
+        return await(startTxn(Txn.of(Txn.Write.incr(utf8(key), delta)), null)).sum();
     }
 
     /**
@@ -254,13 +255,14 @@ public final class KvClient implements AutoCloseable {
      *     start from now
      */
     public Watch watch(KeyEvent.Scope scope, byte[] watched, String after) {
-        KvClient timeless = new KvClient(this, null, null, SharedDeadline.NONE);
-        return new Watch(timeless, transport::nowMs, config.silentMs() / 2, scope, watched).begin(after);
+        KvClient withoutDeadline = new KvClient(this, null, null, SharedDeadline.NONE);
+        return new Watch(withoutDeadline, transport::nowMs, config.failoverTimeoutMs() / 2, scope, watched)
+                .start(after);
     }
 
     /** Fetches the latest shard map from any node. */
     public CompletableFuture<ShardMap> mapAsync() {
-        return start(new Call.Builder("map", tag -> new Request.GetMap()))
+        return startCall(new Call.Builder("map", tag -> new Request.GetMap()))
                 .thenApply(result -> ((Response.MapReply) result.response()).map());
     }
 
@@ -272,34 +274,34 @@ public final class KvClient implements AutoCloseable {
     /**
      * Fetches the status of a node, waiting at most {@code timeoutMs}. Fails immediately if the node is unreachable.
      */
-    public CompletableFuture<NodeStatus> statusAsync(int nodeId, long limitMs) {
-        return askNode("status", nodeId, new Request.GetStatus(), limitMs)
-                .thenApply(answer -> ((Response.StatusReply) answer).status());
+    public CompletableFuture<NodeStatus> statusAsync(int nodeId, long timeoutMs) {
+        return sendToNode("status", nodeId, new Request.GetStatus(), timeoutMs)
+                .thenApply(response -> ((Response.StatusReply) response).status());
     }
 
     /** Fetches the status of the node at {@code host:port}. Fails immediately if the node is unreachable. */
     public CompletableFuture<NodeStatus> statusAsync(String address) {
         Call.Builder builder = new Call.Builder("status", tag -> new Request.GetStatus());
         builder.address = address;
-        return start(builder).thenApply(result -> ((Response.StatusReply) result.response()).status());
+        return startCall(builder).thenApply(result -> ((Response.StatusReply) result.response()).status());
     }
 
     /**
      * Fetches the kvctl version that a node runs. Fails if the node's release does not support this request, or if the
      * node cannot be reached within {@code timeoutMs}.
      */
-    public CompletableFuture<String> versionAsync(int nodeId, long limitMs) {
-        return askNode("version", nodeId, new Request.GetVersion(), limitMs)
-                .thenApply(answer -> ((Response.VersionReply) answer).version());
+    public CompletableFuture<String> versionAsync(int nodeId, long timeoutMs) {
+        return sendToNode("version", nodeId, new Request.GetVersion(), timeoutMs)
+                .thenApply(response -> ((Response.VersionReply) response).version());
     }
 
     /**
      * Fetches a node's diagnostics for its Raft groups; see {@link Request.GetSight}. Fails under the same conditions
      * as {@link #versionAsync}.
      */
-    public CompletableFuture<NodeSight> sightAsync(int nodeId, long after, long limitMs) {
-        return askNode("sight", nodeId, new Request.GetSight(after), limitMs)
-                .thenApply(answer -> ((Response.SightReply) answer).sight());
+    public CompletableFuture<NodeSight> sightAsync(int nodeId, long after, long timeoutMs) {
+        return sendToNode("sight", nodeId, new Request.GetSight(after), timeoutMs)
+                .thenApply(response -> ((Response.SightReply) response).sight());
     }
 
     /**
@@ -307,15 +309,15 @@ public final class KvClient implements AutoCloseable {
      *
      * @return a future of {@link Response.Ok}, {@link Response.FaultsReply} or {@link Response.ProbesReply}
      */
-    public CompletableFuture<Response> faultsAsync(int nodeId, Request.OfFaults request, long limitMs) {
-        return askNode("faults", nodeId, request, limitMs);
+    public CompletableFuture<Response> faultsAsync(int nodeId, Request.OfFaults request, long timeoutMs) {
+        return sendToNode("faults", nodeId, request, timeoutMs);
     }
 
     /** Requests that a group's leader transfer leadership to another replica. */
     public CompletableFuture<Result> transferAsync(int groupId, int toNodeId) {
         Call.Builder builder = new Call.Builder("transfer", tag -> new Request.TransferLeadership(groupId, toNodeId));
         builder.groupId = groupId;
-        return start(builder);
+        return startCall(builder);
     }
 
     /**
@@ -330,12 +332,12 @@ public final class KvClient implements AutoCloseable {
             Change change, long expectedNumber, boolean planOnly) {
         // The request factory runs only once, on the event loop, so all retries carry the same id.
         Call.Builder builder = new Call.Builder(
-                planOnly ? "plan" : Call.verb(change),
+                planOnly ? "plan" : Call.operationName(change),
                 tag -> new Request.Reconfigure(
                         transport.epochMs(), transport.random().nextLong(), expectedNumber, planOnly, change));
         builder.groupId = ShardMap.CONTROLLER;
-        builder.change = !planOnly;
-        return start(builder).thenApply(result -> (Response.Reconfigured) result.response());
+        builder.isConfigChange = !planOnly;
+        return startCall(builder).thenApply(result -> (Response.Reconfigured) result.response());
     }
 
     /**
@@ -345,7 +347,7 @@ public final class KvClient implements AutoCloseable {
     public CompletableFuture<Response.ConfigurationReply> configurationAsync(long number) {
         Call.Builder builder = new Call.Builder("query", tag -> new Request.GetConfiguration(number));
         builder.groupId = ShardMap.CONTROLLER;
-        return start(builder).thenApply(result -> (Response.ConfigurationReply) result.response());
+        return startCall(builder).thenApply(result -> (Response.ConfigurationReply) result.response());
     }
 
     /**
@@ -358,8 +360,8 @@ public final class KvClient implements AutoCloseable {
     public CompletableFuture<Result> steerMovesAsync(Boolean paused, long bytesPerS) {
         Call.Builder builder = new Call.Builder("migrate", tag -> new Request.SteerMoves(paused, bytesPerS));
         builder.groupId = ShardMap.CONTROLLER;
-        builder.change = true;
-        return start(builder);
+        builder.isConfigChange = true;
+        return startCall(builder);
     }
 
     /** Fetches the status of the shards that a node's replicas hold. Fails immediately if the node is unreachable. */
@@ -371,9 +373,9 @@ public final class KvClient implements AutoCloseable {
      * Fetches the status of the shards that a node's replicas hold, waiting at most {@code timeoutMs}. Fails
      * immediately if the node is unreachable.
      */
-    public CompletableFuture<List<ShardStatus>> shardsAsync(int nodeId, long limitMs) {
-        return askNode("shards", nodeId, new Request.GetShards(), limitMs)
-                .thenApply(answer -> ((Response.ShardsReply) answer).shards());
+    public CompletableFuture<List<ShardStatus>> shardsAsync(int nodeId, long timeoutMs) {
+        return sendToNode("shards", nodeId, new Request.GetShards(), timeoutMs)
+                .thenApply(response -> ((Response.ShardsReply) response).shards());
     }
 
     /**
@@ -433,18 +435,18 @@ public final class KvClient implements AutoCloseable {
             throw failure(e.getCause());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw ErrorMessages.interrupted();
+            throw ErrorMessages.interruptedError();
         }
     }
 
     /** Unwraps the {@link KvException} from a failure that a future or callback reported. */
     public static KvException failure(Throwable thrown) {
-        return ErrorMessages.behind(thrown);
+        return ErrorMessages.unwrap(thrown);
     }
 
     /** Returns the number of requests that have not completed yet, including those queued in the client. */
     public int inFlight() {
-        return waiting.get();
+        return pendingCalls.get();
     }
 
     /**
@@ -472,10 +474,11 @@ public final class KvClient implements AutoCloseable {
         Call.Builder builder = new Call.Builder("scan", tag -> request);
         builder.shardId = shardId;
         // A node that found only expired keys responds with the key at which to continue.
-        return start(reading(builder))
-                .thenCompose(result -> limit != Request.Scan.COUNT && result.response() instanceof Response.Counted none
-                        ? pageAsync(shardId, request.prefix(), none.next(), limit)
-                        : CompletableFuture.completedFuture(result));
+        return startCall(applyReadOptions(builder))
+                .thenCompose(
+                        result -> limit != Request.Scan.COUNT && result.response() instanceof Response.Counted skipped
+                                ? pageAsync(shardId, request.prefix(), skipped.next(), limit)
+                                : CompletableFuture.completedFuture(result));
     }
 
     /**
@@ -488,10 +491,10 @@ public final class KvClient implements AutoCloseable {
      */
     public CompletableFuture<Result> viewAsync(int shardId, int nodeId, long viewId, byte[] from) {
         Request request = new Request.ReadView(shardId, viewId, copy(from));
-        Call.Builder builder = reading(new Call.Builder("read", tag -> request));
+        Call.Builder builder = applyReadOptions(new Call.Builder("read", tag -> request));
         builder.shardId = shardId;
         builder.nodeId = nodeId;
-        return start(builder);
+        return startCall(builder);
     }
 
     /**
@@ -503,48 +506,48 @@ public final class KvClient implements AutoCloseable {
         List<Response.Row> copies = rows.stream().map(this::copy).toList();
         Call.Builder builder = new Call.Builder("restore", tag -> new Request.Restore(tag, shardId, version, copies));
         builder.shardId = shardId;
-        builder.write = true;
+        builder.isWrite = true;
         builder.requestId = id;
-        return start(builder);
+        return startCall(builder);
     }
 
-    private Call.Builder reading(Call.Builder builder) {
+    private Call.Builder applyReadOptions(Call.Builder builder) {
         builder.reads = reads;
         builder.nodeId = reads == null ? 0 : Math.max(0, reads.from());
         return builder;
     }
 
     /** Sends a request to one specific node, without failing over to another. */
-    CompletableFuture<Response> askNode(String verb, int nodeId, Request request, long limitMs) {
-        Call.Builder builder = new Call.Builder(verb, tag -> request);
+    CompletableFuture<Response> sendToNode(String operationName, int nodeId, Request request, long timeoutMs) {
+        Call.Builder builder = new Call.Builder(operationName, tag -> request);
         builder.nodeId = nodeId;
-        builder.timeoutMs = limitMs;
-        return start(builder).thenApply(Result::response);
+        builder.timeoutMs = timeoutMs;
+        return startCall(builder).thenApply(Result::response);
     }
 
-    CompletableFuture<Result> ask(Op op, Call.Builder builder, byte[] key, byte[] value) {
+    CompletableFuture<Result> startKeyOperation(Op op, Call.Builder builder, byte[] key, byte[] value) {
         builder.key = key;
-        builder.write = op.writes();
-        return startUnless(op.hasValue() ? Limits.problem(key, value) : Limits.keyProblem(key), builder);
+        builder.isWrite = op.writes();
+        return startIfValid(op.hasValue() ? Limits.validateWrite(key, value) : Limits.validateKey(key), builder);
     }
 
-    private CompletableFuture<Result> startUnless(String problem, Call.Builder builder) {
-        return problem == null
-                ? start(builder)
-                : CompletableFuture.failedFuture(KvException.definite(KvException.Code.BAD_REQUEST, problem));
+    private CompletableFuture<Result> startIfValid(String validationError, Call.Builder builder) {
+        return validationError == null
+                ? startCall(builder)
+                : CompletableFuture.failedFuture(KvException.notApplied(KvException.Code.BAD_REQUEST, validationError));
     }
 
-    CompletableFuture<Result> start(Call.Builder builder) {
+    CompletableFuture<Result> startCall(Call.Builder builder) {
         builder.timeoutMs = Math.min(builder.timeoutMs, requestTimeoutMs);
-        builder.task = task;
+        builder.sharedDeadline = sharedDeadline;
         Call call = new Call(dispatcher, builder);
-        if (waiting.incrementAndGet() > config.maxWaiting()) {
-            waiting.decrementAndGet();
+        if (pendingCalls.incrementAndGet() > config.maxWaiting()) {
+            pendingCalls.decrementAndGet();
             String message = config.maxWaiting() + " requests are already waiting in this client.";
-            call.future.completeExceptionally(ErrorMessages.of(call, KvException.Code.BUSY, message));
+            call.future.completeExceptionally(ErrorMessages.errorFor(call, KvException.Code.BUSY, message));
         } else if (!transport.execute(call)) {
-            waiting.decrementAndGet();
-            call.future.completeExceptionally(ErrorMessages.closed(call));
+            pendingCalls.decrementAndGet();
+            call.future.completeExceptionally(ErrorMessages.clientClosedError(call));
         }
         return call.future;
     }
@@ -580,9 +583,9 @@ public final class KvClient implements AutoCloseable {
         return text.getBytes(StandardCharsets.UTF_8);
     }
 
-    private void broken(Throwable cause) {
-        dispatcher.close((call, failure) ->
-                ErrorMessages.bug(cause, failure.outcome(), failure.requestId().orElse(null)));
+    private void onTransportFailure(Throwable cause) {
+        dispatcher.close((call, failure) -> ErrorMessages.internalError(
+                cause, failure.outcome(), failure.requestId().orElse(null)));
     }
 
     /** Builds a {@link KvClient}. Every setting except the endpoints has a default. */
@@ -591,7 +594,7 @@ public final class KvClient implements AutoCloseable {
         private String clusterId = "";
         private String name = "client";
         private Credentials credentials = Credentials.NONE;
-        private int at;
+        private int colocatedNodeId;
         private long requestTimeoutMs = 2000;
         private long silentMs;
         private int maxInFlight = 1024;
@@ -636,7 +639,7 @@ public final class KvClient implements AutoCloseable {
          * nodes also affect this client, on nodes that allow fault injection. The default, 0, means no node.
          */
         public Builder at(int nodeId) {
-            at = nodeId;
+            colocatedNodeId = nodeId;
             return this;
         }
 
@@ -645,7 +648,7 @@ public final class KvClient implements AutoCloseable {
          * ms.
          */
         public Builder requestTimeoutMs(long value) {
-            requestTimeoutMs = Math.min(value, LONGEST_MS);
+            requestTimeoutMs = Math.min(value, MAX_REQUEST_TIMEOUT_MS);
             return this;
         }
 
@@ -701,16 +704,16 @@ public final class KvClient implements AutoCloseable {
 
         /** Creates a client that uses the given transport, such as a simulated network. */
         public KvClient build(Transport transport) {
-            long silent = silentMs > 0 ? silentMs : Math.max(1, Math.min(500, requestTimeoutMs / 4));
+            long failoverTimeoutMs = silentMs > 0 ? silentMs : Math.max(1, Math.min(500, requestTimeoutMs / 4));
             return new KvClient(
                     new ClientConfig(
                             endpoints,
                             clusterId,
                             name,
                             credentials,
-                            at,
+                            colocatedNodeId,
                             requestTimeoutMs,
-                            silent,
+                            failoverTimeoutMs,
                             maxInFlight,
                             maxWaiting,
                             giveUpWhenAllRefuse),

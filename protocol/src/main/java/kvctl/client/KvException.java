@@ -82,16 +82,16 @@ public final class KvException extends RuntimeException {
         this.requestId = requestId;
     }
 
-    static KvException definite(Code code, String message) {
+    static KvException notApplied(Code code, String message) {
         return new KvException(code, Outcome.NOT_APPLIED, message, null, null);
     }
 
     /** Returns a copy of this exception with {@code reason} appended to its hint as an additional line. */
     public KvException because(String reason) {
-        KvException told =
+        KvException copy =
                 new KvException(code, outcome, getMessage(), hint == null ? reason : hint + "\n" + reason, requestId);
-        told.initCause(this);
-        return told;
+        copy.initCause(this);
+        return copy;
     }
 
     public Code code() {

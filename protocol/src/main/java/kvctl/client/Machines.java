@@ -12,13 +12,13 @@ import kvctl.protocol.Vitals;
 public final class Machines {
     private Machines() {}
 
-    public static CompletableFuture<Vitals> vitals(KvClient client, int nodeId, long limitMs) {
-        return client.askNode("vitals", nodeId, new Request.GetVitals(), limitMs)
-                .thenApply(answer -> ((Response.VitalsReply) answer).vitals());
+    public static CompletableFuture<Vitals> vitals(KvClient client, int nodeId, long timeoutMs) {
+        return client.sendToNode("vitals", nodeId, new Request.GetVitals(), timeoutMs)
+                .thenApply(response -> ((Response.VitalsReply) response).vitals());
     }
 
     /** Notifies a node that a backup of its cluster has completed. */
-    public static CompletableFuture<Response> noteBackup(KvClient client, int nodeId, long limitMs) {
-        return client.askNode("backup", nodeId, new Request.NoteBackup(), limitMs);
+    public static CompletableFuture<Response> noteBackup(KvClient client, int nodeId, long timeoutMs) {
+        return client.sendToNode("backup", nodeId, new Request.NoteBackup(), timeoutMs);
     }
 }

@@ -22,16 +22,16 @@ final class NodeLink {
     final String address;
 
     /** A loopback address that may be forwarded to the node and is tried first, or null if there is none. */
-    String near;
+    String forwardedAddress;
 
     /** The address of the latest connection attempt: either {@link #forwardedAddress} or {@link #address}. */
-    String dialled;
+    String dialedAddress;
 
     int nodeId;
     String name;
 
     /** The protocol version that the node reported in the handshake. */
-    int version;
+    int protocolVersion;
 
     State state = State.IDLE;
     Transport.Link link;
@@ -40,14 +40,14 @@ final class NodeLink {
     long generation;
 
     long nextCorrelationId = 1;
-    final Map<Long, Call.Attempt> open = new LinkedHashMap<>();
+    final Map<Long, Call.Attempt> pendingAttempts = new LinkedHashMap<>();
 
     /** The calls to send once the connection is open. */
-    final ArrayDeque<Call> parked = new ArrayDeque<>();
+    final ArrayDeque<Call> unsentCalls = new ArrayDeque<>();
 
     long connectStartedMs;
-    long heardMs = Long.MIN_VALUE;
-    long failedMs = Long.MIN_VALUE;
+    long lastResponseMs = Long.MIN_VALUE;
+    long lastFailureMs = Long.MIN_VALUE;
 
     /** The time until which the client prefers other nodes, because this node was unresponsive. */
     long suspectUntilMs = Long.MIN_VALUE;
@@ -65,11 +65,11 @@ final class NodeLink {
         this.name = address;
     }
 
-    boolean refusedLately(long nowMs) {
-        return state == State.IDLE && problem != null && nowMs < failedMs + ClientConfig.RECONNECT_MS;
+    boolean hasFailedRecently(long nowMs) {
+        return state == State.IDLE && problem != null && nowMs < lastFailureMs + ClientConfig.RECONNECT_DELAY_MS;
     }
 
-    boolean suspect(long nowMs) {
+    boolean isSuspect(long nowMs) {
         return nowMs < suspectUntilMs;
     }
 

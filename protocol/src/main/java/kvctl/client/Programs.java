@@ -23,7 +23,7 @@ public final class Programs {
         byte[] valueCopy = client.copy(value);
         Call.Builder builder =
                 new Call.Builder("cas", tag -> new Request.CasValue(tag, keyCopy, expectedCopy, valueCopy));
-        return client.ask(Op.CAS, builder, keyCopy, valueCopy);
+        return client.startKeyOperation(Op.CAS, builder, keyCopy, valueCopy);
     }
 
     /**
@@ -31,7 +31,8 @@ public final class Programs {
      * body of the program's reply.
      */
     public static CompletableFuture<String> send(KvClient client, int nodeId, String body) {
-        return client.askNode("send", nodeId, new Request.Send(body.getBytes(StandardCharsets.UTF_8)), Long.MAX_VALUE)
-                .thenApply(answer -> new String(((Response.Value) answer).value(), StandardCharsets.UTF_8));
+        return client.sendToNode(
+                        "send", nodeId, new Request.Send(body.getBytes(StandardCharsets.UTF_8)), Long.MAX_VALUE)
+                .thenApply(response -> new String(((Response.Value) response).value(), StandardCharsets.UTF_8));
     }
 }

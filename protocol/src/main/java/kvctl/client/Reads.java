@@ -26,8 +26,8 @@ public record Reads(Freshness.Level level, long maxAgeMs, int from) {
      */
     public static final int EACH = -1;
 
-    private static final String STALE_FOR = "stale:";
-    private static final long AGE_MAX_MS = 24 * 3_600_000;
+    private static final String STALE_PREFIX = "stale:";
+    private static final long MAX_STALENESS_MS = 24 * 3_600_000;
 
     public static final Reads LINEARIZABLE = new Reads(Freshness.Level.LINEARIZABLE, 0, BEST);
 
@@ -50,12 +50,12 @@ public record Reads(Freshness.Level level, long maxAgeMs, int from) {
      * {@code stale:500ms}. The age uses the {@link DurationText} format, is in seconds if it has no unit, and may be at
      * most one day. Returns null if the text is invalid.
      */
-    public static Reads of(String word) {
-        String lower = word.toLowerCase(Locale.ROOT);
-        if (lower.startsWith(STALE_FOR)) {
-            long maxAgeMs = DurationText.parseSecondsMs(lower.substring(STALE_FOR.length()));
+    public static Reads of(String text) {
+        String lower = text.toLowerCase(Locale.ROOT);
+        if (lower.startsWith(STALE_PREFIX)) {
+            long maxAgeMs = DurationText.parseMsDefaultSeconds(lower.substring(STALE_PREFIX.length()));
             // An age of 0 would mean unbounded staleness.
-            return maxAgeMs < 1 || maxAgeMs > AGE_MAX_MS ? null : stale(maxAgeMs);
+            return maxAgeMs < 1 || maxAgeMs > MAX_STALENESS_MS ? null : stale(maxAgeMs);
         }
         return switch (lower) {
             case "linearizable" -> LINEARIZABLE;
@@ -74,11 +74,11 @@ public record Reads(Freshness.Level level, long maxAgeMs, int from) {
     }
 
     /** Returns whether the node that receives the read serves it, even if that node is not the leader. */
-    boolean here() {
+    boolean allowsFollowerReads() {
         return from != BEST || level == Freshness.Level.STALE;
     }
 
-    Freshness freshness(long minVersion) {
-        return new Freshness(level, here(), maxAgeMs, level == Freshness.Level.STALE ? minVersion : 0);
+    Freshness toFreshness(long minVersion) {
+        return new Freshness(level, allowsFollowerReads(), maxAgeMs, level == Freshness.Level.STALE ? minVersion : 0);
     }
 }

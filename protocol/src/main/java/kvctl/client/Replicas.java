@@ -17,13 +17,14 @@ public final class Replicas {
      * Fetches the contents of the last {@code count} entries in each of a node's Raft logs; see
      * {@link Request.GetEntryTexts}.
      */
-    public static CompletableFuture<List<EntryText>> entryTexts(KvClient client, int nodeId, int count, long limitMs) {
-        return client.askNode("entries", nodeId, new Request.GetEntryTexts(count), limitMs)
-                .thenApply(answer -> ((Response.EntryTextsReply) answer).entries());
+    public static CompletableFuture<List<EntryText>> entryTexts(
+            KvClient client, int nodeId, int count, long timeoutMs) {
+        return client.sendToNode("entries", nodeId, new Request.GetEntryTexts(count), timeoutMs)
+                .thenApply(response -> ((Response.EntryTextsReply) response).entries());
     }
 
     /** Makes a node start an election in a group, and completes once it has done so; see {@link Request.Campaign}. */
-    public static CompletableFuture<Response> campaign(KvClient client, int nodeId, int groupId, long limitMs) {
-        return client.askNode("campaign", nodeId, new Request.Campaign(groupId), limitMs);
+    public static CompletableFuture<Response> campaign(KvClient client, int nodeId, int groupId, long timeoutMs) {
+        return client.sendToNode("campaign", nodeId, new Request.Campaign(groupId), timeoutMs);
     }
 }

@@ -20,8 +20,8 @@ public record RequestId(long sessionMs, long sessionRandom, long seq) {
      * @param contentHash a hash of the written content; a different write with the same idempotency key is rejected
      * @param epochMs the current time in milliseconds since the Unix epoch
      */
-    public static RequestId named(long name, long what, long epochMs) {
-        return of(Request.Tag.named(name, what, epochMs));
+    public static RequestId named(long nameHash, long contentHash, long epochMs) {
+        return of(Request.Tag.named(nameHash, contentHash, epochMs));
     }
 
     /**
@@ -44,7 +44,7 @@ public record RequestId(long sessionMs, long sessionRandom, long seq) {
         } catch (NumberFormatException notANumber) {
             // Fall through to the exception below.
         }
-        throw KvException.definite(
+        throw KvException.notApplied(
                 KvException.Code.BAD_REQUEST,
                 "Request id '" + text + "' was not printed by kvctl; it looks like 19a2b3c4d5e-7c1e9a0b12345678-1.");
     }
@@ -53,7 +53,7 @@ public record RequestId(long sessionMs, long sessionRandom, long seq) {
      * Converts this id to a protocol tag. The tag acknowledges no earlier writes, because the retrying client cannot
      * know which of their responses arrived.
      */
-    Request.Tag tag() {
+    Request.Tag toTag() {
         return new Request.Tag(sessionMs, sessionRandom, seq, 1);
     }
 

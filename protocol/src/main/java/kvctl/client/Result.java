@@ -29,8 +29,8 @@ public record Result(
 
     static Result of(Response response, Call call, NodeLink node) {
         // Check the common response types first, because each class that is loaded slows a short-lived CLI command.
-        boolean usual = call.write || response instanceof Response.Value;
-        Response.Relaxed relaxed = !usual && response instanceof Response.Relaxed weaker ? weaker : null;
+        boolean isCommonResponse = call.isWrite || response instanceof Response.Value;
+        Response.Relaxed relaxed = !isCommonResponse && response instanceof Response.Relaxed weaker ? weaker : null;
         return new Result(
                 relaxed == null ? response : relaxed.answer(),
                 relaxed,
@@ -116,8 +116,8 @@ public record Result(
 
     /** Returns a shard version that includes the state in this response, or 0 if the response reports no version. */
     long shardVersion() {
-        long told = relaxed == null ? response.shardVersion() : relaxed.shardVersion();
-        return told == 0 ? version() : told;
+        long reported = relaxed == null ? response.shardVersion() : relaxed.shardVersion();
+        return reported == 0 ? version() : reported;
     }
 
     /** Returns the id of the Raft group that served the request, or {@link #NO_GROUP} if the response names none. */

@@ -22,7 +22,7 @@ import kvctl.protocol.Shards;
  */
 public final class Scan {
     /** The approximate total number of rows to prefetch across all shards. */
-    private static final int ROWS_AHEAD = 2048;
+    private static final int PREFETCH_ROWS = 2048;
 
     /**
      * The buffer limit. Above it, the rows with the highest keys are evicted, and fetched again when the merge reaches
@@ -30,14 +30,14 @@ public final class Scan {
      */
     private static final int MAX_BUFFERED_BYTES = 16 << 20;
 
-    private static final int PAGE_ROWS_MIN = 16;
-    private static final int PAGE_ROWS_MAX = 256;
+    private static final int MIN_PAGE_ROWS = 16;
+    private static final int MAX_PAGE_ROWS = 256;
 
     private final KvClient client;
     private final byte[] prefix;
     private final byte[] from;
-    private long left;
-    private List<Part> parts;
+    private long remainingLimit;
+    private List<ShardCursor> cursors;
     private int pageRows;
     private long bufferedBytes;
     private Result oldest;
@@ -52,7 +52,7 @@ public final class Scan {
      * Completes when the requests of the latest read have finished. An abandoned read may still have requests in
      * flight, and the next read waits for them.
      */
-    private CompletableFuture<?> fetching = done();
+    private CompletableFuture<?> fetching = completedFuture();
 
     private CursorFuture<?> reader;
     private boolean readerCounts;
@@ -61,15 +61,15 @@ public final class Scan {
         this.client = client;
         this.prefix = prefix;
         this.from = from;
-        this.left = limit;
+        this.remainingLimit = limit;
     }
 
     /** The scan position and the buffered rows of one shard. */
-    private static final class Part {
+    private static final class ShardCursor {
         final int shardId;
         final ArrayDeque<Response.Row> rows = new ArrayDeque<>();
         byte[] from;
-        boolean more = true;
+        boolean hasMore = true;
 
         /** Whether the row with the key {@link #from} was evicted from the buffer and must be fetched again. */
         boolean hasEvicted;
@@ -78,37 +78,39 @@ public final class Scan {
          * Whether rows must be fetched and counted in the client, because the shard's node runs a release that cannot
          * count them.
          */
-        boolean byRows;
+        boolean countInClient;
 
-        Part(int shardId, byte[] from) {
+        ShardCursor(int shardId, byte[] from) {
             this.shardId = shardId;
             this.from = from;
         }
 
         /** Returns a shard cursor with an empty buffer, positioned after the rows that this cursor has buffered. */
-        Part remainder() {
-            Part rest = new Part(shardId, from);
-            rest.more = more;
+        ShardCursor remainder() {
+            ShardCursor rest = new ShardCursor(shardId, from);
+            rest.hasMore = hasMore;
             return rest;
         }
     }
 
     /** Returns the next batch of rows. The batch is empty only if the scan is exhausted or has reached its limit. */
     public CompletableFuture<List<Response.Row>> next() {
-        return read(false, () -> (merged.isEmpty() ? mergeMore() : done()).thenApply(ignored -> merged));
+        return startRead(
+                false, () -> (merged.isEmpty() ? mergeMore() : completedFuture()).thenApply(ignored -> merged));
     }
 
     /** Moves past the previous result if the caller received it, and starts the next read. */
-    private <T> CompletableFuture<T> read(boolean counts, Supplier<CompletableFuture<T>> fetch) {
-        if (reader != null && reader.retire()) {
+    private <T> CompletableFuture<T> startRead(boolean counts, Supplier<CompletableFuture<T>> fetch) {
+        if (reader != null && reader.finishRead()) {
             merged = new ArrayList<>();
             total = null;
-            left = readerCounts ? 0 : left;
+            remainingLimit = readerCounts ? 0 : remainingLimit;
         }
         CursorFuture<T> next = new CursorFuture<>(() -> {});
         reader = next;
         readerCounts = counts;
-        CompletableFuture<T> result = (fetching.isDone() ? done() : fetching).thenCompose(ignored -> fetch.get());
+        CompletableFuture<T> result =
+                (fetching.isDone() ? completedFuture() : fetching).thenCompose(ignored -> fetch.get());
         fetching = result;
         result.whenComplete((value, failure) -> {
             if (failure == null) {
@@ -122,9 +124,11 @@ public final class Scan {
 
     /** Adds the next rows to {@link #merged}, and completes with false if there are none. */
     private CompletableFuture<Boolean> mergeMore() {
-        return left <= 0
+        return remainingLimit <= 0
                 ? CompletableFuture.completedFuture(false)
-                : begun().thenCompose(nothing -> fill()).thenApply(nothing -> merged.addAll(take()));
+                : ensureInitialized()
+                        .thenCompose(ignored -> fillBuffers())
+                        .thenApply(ignored -> merged.addAll(drainInKeyOrder()));
     }
 
     /**
@@ -132,148 +136,149 @@ public final class Scan {
      * snapshot: each node counts in chunks, which have the same consistency as pages.
      */
     public CompletableFuture<Long> count() {
-        return read(true, () -> total == null ? countRemaining() : CompletableFuture.completedFuture(total));
+        return startRead(true, () -> total == null ? countRemaining() : CompletableFuture.completedFuture(total));
     }
 
     private CompletableFuture<Long> countRemaining() {
-        if (left <= 0) {
+        if (remainingLimit <= 0) {
             return CompletableFuture.completedFuture((long) merged.size());
         }
-        return begun().thenCompose(nothing -> {
+        return ensureInitialized().thenCompose(ignored -> {
             AtomicLong counted = new AtomicLong();
-            CompletableFuture<?>[] all = new CompletableFuture<?>[parts.size()];
+            CompletableFuture<?>[] all = new CompletableFuture<?>[cursors.size()];
             for (int i = 0; i < all.length; i++) {
-                counted.addAndGet(parts.get(i).rows.size());
-                all[i] = count(parts.get(i).remainder(), counted);
+                counted.addAndGet(cursors.get(i).rows.size());
+                all[i] = countShard(cursors.get(i).remainder(), counted);
             }
             return CompletableFuture.allOf(all).thenApply(ready -> {
-                total = merged.size() + Math.min(counted.get(), left);
+                total = merged.size() + Math.min(counted.get(), remainingLimit);
                 return total;
             });
         });
     }
 
     /** Counts a shard's rows chunk by chunk, until the shard is exhausted or the scan's limit is reached. */
-    private CompletableFuture<Void> count(Part part, AtomicLong counted) {
-        if (!part.more || counted.get() >= left) {
-            return done();
+    private CompletableFuture<Void> countShard(ShardCursor cursor, AtomicLong counted) {
+        if (!cursor.hasMore || counted.get() >= remainingLimit) {
+            return completedFuture();
         }
-        return (part.byRows ? countRows(part) : countThere(part)).thenCompose(rows -> {
+        return (cursor.countInClient ? countPageInClient(cursor) : countChunkOnNode(cursor)).thenCompose(rows -> {
             counted.addAndGet(rows);
-            return count(part, counted);
+            return countShard(cursor, counted);
         });
     }
 
-    private CompletableFuture<Long> countThere(Part part) {
-        return client.pageAsync(part.shardId, prefix, part.from, Request.Scan.COUNT)
+    private CompletableFuture<Long> countChunkOnNode(ShardCursor cursor) {
+        return client.pageAsync(cursor.shardId, prefix, cursor.from, Request.Scan.COUNT)
                 .handle((result, thrown) -> {
                     if (thrown == null) {
-                        note(result);
+                        trackStalestResult(result);
                         Response.Counted counted = (Response.Counted) result.response();
-                        part.from = counted.next();
-                        part.more = part.from.length > 0;
+                        cursor.from = counted.next();
+                        cursor.hasMore = cursor.from.length > 0;
                         return counted.rows();
                     }
                     KvException failure = KvClient.failure(thrown);
                     if (failure.code() != KvException.Code.BAD_REQUEST) {
                         throw failure;
                     }
-                    part.byRows = true;
+                    cursor.countInClient = true;
                     return 0L;
                 });
     }
 
-    private CompletableFuture<Long> countRows(Part part) {
-        return client.pageAsync(part.shardId, prefix, part.from, pageRows).thenApply(page -> {
-            put(part, page);
-            long rows = part.rows.size();
-            part.rows.clear();
+    private CompletableFuture<Long> countPageInClient(ShardCursor cursor) {
+        return client.pageAsync(cursor.shardId, prefix, cursor.from, pageRows).thenApply(page -> {
+            appendPage(cursor, page);
+            long rows = cursor.rows.size();
+            cursor.rows.clear();
             return rows;
         });
     }
 
     /** Fetches all remaining rows into memory and returns them as one list. */
     public CompletableFuture<List<Response.Row>> rest() {
-        return read(false, this::mergeAll);
+        return startRead(false, this::mergeAll);
     }
 
     private CompletableFuture<List<Response.Row>> mergeAll() {
         return mergeMore().thenCompose(found -> found ? mergeAll() : CompletableFuture.completedFuture(merged));
     }
 
-    private CompletableFuture<Void> begun() {
-        return parts == null ? client.mapAsync().thenAccept(this::begin) : done();
+    private CompletableFuture<Void> ensureInitialized() {
+        return cursors == null ? client.mapAsync().thenAccept(this::createShardCursors) : completedFuture();
     }
 
-    private void begin(kvctl.protocol.ShardMap map) {
+    private void createShardCursors(kvctl.protocol.ShardMap map) {
         int shards = map.shardGroups().length;
-        int only = Shards.ofPrefix(prefix, shards);
-        parts = new ArrayList<>();
+        int onlyShardId = Shards.forPrefix(prefix, shards);
+        cursors = new ArrayList<>();
         for (int shardId = 0; shardId < shards; shardId++) {
-            if (only < 0 || only == shardId) {
-                parts.add(new Part(shardId, from));
+            if (onlyShardId < 0 || onlyShardId == shardId) {
+                cursors.add(new ShardCursor(shardId, from));
             }
         }
-        pageRows = Math.max(PAGE_ROWS_MIN, Math.min(PAGE_ROWS_MAX, ROWS_AHEAD / parts.size()));
+        pageRows = Math.max(MIN_PAGE_ROWS, Math.min(MAX_PAGE_ROWS, PREFETCH_ROWS / cursors.size()));
     }
 
     /** Fetches a page for each shard whose next key is unknown, and then the evicted rows that come next. */
-    private CompletableFuture<Void> fill() {
-        List<Part> needed = parts.stream()
-                .filter(part -> part.rows.isEmpty() && part.more && !part.hasEvicted)
+    private CompletableFuture<Void> fillBuffers() {
+        List<ShardCursor> needed = cursors.stream()
+                .filter(cursor -> cursor.rows.isEmpty() && cursor.hasMore && !cursor.hasEvicted)
                 .toList();
         return CompletableFuture.allOf(needed.stream().map(this::fetchPage).toArray(CompletableFuture<?>[]::new))
-                .thenCompose(nothing -> fetchEvicted());
+                .thenCompose(ignored -> fetchEvicted());
     }
 
     private CompletableFuture<Void> fetchEvicted() {
-        Part evicted = firstEvicted();
-        return evicted == null || parts.stream().anyMatch(part -> hasRowBefore(part, evicted))
-                ? done()
-                : fetchPage(evicted).thenCompose(nothing -> fetchEvicted());
+        ShardCursor evicted = cursorWithLowestEvictedKey();
+        return evicted == null || cursors.stream().anyMatch(cursor -> hasRowBefore(cursor, evicted))
+                ? completedFuture()
+                : fetchPage(evicted).thenCompose(ignored -> fetchEvicted());
     }
 
-    private CompletableFuture<Void> fetchPage(Part part) {
-        return client.pageAsync(part.shardId, prefix, part.from, (int) Math.min(left, pageRows))
-                .thenAccept(page -> buffer(part, page));
+    private CompletableFuture<Void> fetchPage(ShardCursor cursor) {
+        return client.pageAsync(cursor.shardId, prefix, cursor.from, (int) Math.min(remainingLimit, pageRows))
+                .thenAccept(page -> bufferPage(cursor, page));
     }
 
     /**
      * Buffers a page, and evicts the highest keys if the buffer is then over its limit. Synchronized because pages
      * arrive on the client's thread, or on the caller's if their future is already complete.
      */
-    private synchronized void buffer(Part part, Result page) {
-        put(part, page);
-        part.hasEvicted = false;
-        part.rows.forEach(row -> bufferedBytes += bytes(row));
+    private synchronized void bufferPage(ShardCursor cursor, Result page) {
+        appendPage(cursor, page);
+        cursor.hasEvicted = false;
+        cursor.rows.forEach(row -> bufferedBytes += rowSizeBytes(row));
         while (bufferedBytes > MAX_BUFFERED_BYTES) {
-            Part highest = parts.stream()
+            ShardCursor highest = cursors.stream()
                     .filter(each -> !each.rows.isEmpty())
                     .max((a, b) -> Arrays.compareUnsigned(
                             a.rows.getLast().key(), b.rows.getLast().key()))
                     .orElseThrow();
             Response.Row row = highest.rows.removeLast();
-            bufferedBytes -= bytes(row);
+            bufferedBytes -= rowSizeBytes(row);
             highest.from = row.key();
-            highest.more = true;
+            highest.hasMore = true;
             highest.hasEvicted = true;
         }
     }
 
-    private static int bytes(Response.Row row) {
+    private static int rowSizeBytes(Response.Row row) {
         return row.key().length + row.value().length;
     }
 
     /** Returns the shard cursor with the lowest evicted key, or null if no row is evicted. */
-    private Part firstEvicted() {
-        return parts.stream()
-                .filter(part -> part.hasEvicted)
+    private ShardCursor cursorWithLowestEvictedKey() {
+        return cursors.stream()
+                .filter(cursor -> cursor.hasEvicted)
                 .min((a, b) -> Arrays.compareUnsigned(a.from, b.from))
                 .orElse(null);
     }
 
-    private static boolean hasRowBefore(Part part, Part evicted) {
-        return !part.rows.isEmpty() && Arrays.compareUnsigned(part.rows.peek().key(), evicted.from) < 0;
+    private static boolean hasRowBefore(ShardCursor cursor, ShardCursor evicted) {
+        return !cursor.rows.isEmpty()
+                && Arrays.compareUnsigned(cursor.rows.peek().key(), evicted.from) < 0;
     }
 
     /** Returns the stalest of the non-linearizable pages fetched so far, or null if all pages were linearizable. */
@@ -281,29 +286,29 @@ public final class Scan {
         return oldest;
     }
 
-    private void note(Result result) {
+    private void trackStalestResult(Result result) {
         Response.Relaxed relaxed = result.relaxed();
-        if (relaxed != null && (oldest == null || age(relaxed) > age(oldest.relaxed()))) {
+        if (relaxed != null && (oldest == null || stalenessMs(relaxed) > stalenessMs(oldest.relaxed()))) {
             oldest = result;
         }
     }
 
-    private void put(Part part, Result result) {
-        note(result);
+    private void appendPage(ShardCursor cursor, Result result) {
+        trackStalestResult(result);
         Response.Page page = (Response.Page) result.response();
         if (page.more() && page.rows().isEmpty()) {
-            throw KvException.definite(
+            throw KvException.notApplied(
                     KvException.Code.INTERNAL, "Node " + result.node() + " gave an empty page and says there is more.");
         }
-        part.rows.addAll(page.rows());
-        part.more = page.more();
-        if (part.more) {
-            byte[] last = part.rows.peekLast().key();
-            part.from = Arrays.copyOf(last, last.length + 1);
+        cursor.rows.addAll(page.rows());
+        cursor.hasMore = page.more();
+        if (cursor.hasMore) {
+            byte[] last = cursor.rows.peekLast().key();
+            cursor.from = Arrays.copyOf(last, last.length + 1);
         }
     }
 
-    private static long age(Response.Relaxed page) {
+    private static long stalenessMs(Response.Relaxed page) {
         return page.heardMs() < 0 ? Long.MAX_VALUE : page.heardMs();
     }
 
@@ -311,31 +316,31 @@ public final class Scan {
      * Removes buffered rows in key order and returns them, stopping as soon as a shard that may have more rows has none
      * buffered.
      */
-    private List<Response.Row> take() {
-        PriorityQueue<Part> heads = new PriorityQueue<>((a, b) ->
+    private List<Response.Row> drainInKeyOrder() {
+        PriorityQueue<ShardCursor> heads = new PriorityQueue<>((a, b) ->
                 Arrays.compareUnsigned(a.rows.peek().key(), b.rows.peek().key()));
-        for (Part part : parts) {
-            if (!part.rows.isEmpty()) {
-                heads.add(part);
+        for (ShardCursor cursor : cursors) {
+            if (!cursor.rows.isEmpty()) {
+                heads.add(cursor);
             }
         }
         List<Response.Row> taken = new ArrayList<>();
-        Part evicted = firstEvicted();
-        while (left > 0 && !heads.isEmpty() && (evicted == null || hasRowBefore(heads.peek(), evicted))) {
-            Part part = heads.poll();
-            bufferedBytes -= bytes(part.rows.peek());
-            taken.add(part.rows.poll());
-            left--;
-            if (!part.rows.isEmpty()) {
-                heads.add(part);
-            } else if (part.more && !part.hasEvicted) {
+        ShardCursor evicted = cursorWithLowestEvictedKey();
+        while (remainingLimit > 0 && !heads.isEmpty() && (evicted == null || hasRowBefore(heads.peek(), evicted))) {
+            ShardCursor cursor = heads.poll();
+            bufferedBytes -= rowSizeBytes(cursor.rows.peek());
+            taken.add(cursor.rows.poll());
+            remainingLimit--;
+            if (!cursor.rows.isEmpty()) {
+                heads.add(cursor);
+            } else if (cursor.hasMore && !cursor.hasEvicted) {
                 break;
             }
         }
         return taken;
     }
 
-    private static CompletableFuture<Void> done() {
+    private static CompletableFuture<Void> completedFuture() {
         return CompletableFuture.completedFuture(null);
     }
 }

@@ -10,24 +10,25 @@ import kvctl.protocol.Response;
  * @param accepted the client's latest write that was acknowledged by the leader alone, or null if there is none
  */
 public record Seen(long version, Response.Accepted accepted) {
-    static final Seen NOTHING = new Seen(0, null);
+    static final Seen INITIAL = new Seen(0, null);
 
-    Seen and(Result answer) {
-        return answer.response() instanceof Response.Accepted write
-                ? new Seen(version, isBehind(write.groupId(), write.term(), write.index()) ? accepted : write)
-                : new Seen(Math.max(version, answer.shardVersion()), accepted);
+    Seen advance(Result result) {
+        return result.response() instanceof Response.Accepted write
+                ? new Seen(
+                        version, precedesAcceptedWrite(write.groupId(), write.term(), write.index()) ? accepted : write)
+                : new Seen(Math.max(version, result.shardVersion()), accepted);
     }
 
-    boolean isAheadOf(Result stale) {
+    boolean isNewerThan(Result stale) {
         return stale.shardVersion() < version
-                || isBehind(stale.groupId(), stale.relaxed().term(), stale.index());
+                || precedesAcceptedWrite(stale.groupId(), stale.relaxed().term(), stale.index());
     }
 
     /**
      * Returns whether a log position precedes the client's latest leader-acknowledged write. A position in a later term
      * never does: either it follows that write, or the write was lost.
      */
-    private boolean isBehind(int groupId, long term, long index) {
+    private boolean precedesAcceptedWrite(int groupId, long term, long index) {
         return accepted != null && accepted.groupId() == groupId && accepted.term() >= term && accepted.index() > index;
     }
 }

@@ -7,7 +7,7 @@ import kvctl.protocol.Request;
 
 /**
  * A client session for deduplicating writes to one shard. It assigns sequence numbers and tracks which writes have
- * completed (HAZARDS E3). At most {@link Limits#SESSION_WINDOW} numbers are in use, counted from the lowest incomplete
+ * completed (HAZARDS E3). At most {@link Limits#MAX_SESSION_IN_FLIGHT} numbers are in use, counted from the lowest incomplete
  * one, and further writes wait.
  */
 final class Session {
@@ -17,10 +17,10 @@ final class Session {
     final long sessionRandom;
 
     /** The writes that are waiting for a free sequence number in the session's window. */
-    final ArrayDeque<Call> waiting = new ArrayDeque<>();
+    final ArrayDeque<Call> waitingWrites = new ArrayDeque<>();
 
-    private final boolean[] answered = new boolean[Limits.SESSION_WINDOW];
-    private long answeredBelow = 1;
+    private final boolean[] completed = new boolean[Limits.MAX_SESSION_IN_FLIGHT];
+    private long completedBelow = 1;
     private long nextSeq = 1;
     private boolean retired;
 
@@ -29,20 +29,20 @@ final class Session {
         this.sessionRandom = sessionRandom;
     }
 
-    boolean hasRoom() {
-        return nextSeq - answeredBelow < Limits.SESSION_WINDOW;
+    boolean hasWindowCapacity() {
+        return nextSeq - completedBelow < Limits.MAX_SESSION_IN_FLIGHT;
     }
 
     Request.Tag nextTag() {
-        answered[(int) (nextSeq % Limits.SESSION_WINDOW)] = false;
-        return new Request.Tag(sessionMs, sessionRandom, nextSeq++, answeredBelow);
+        completed[(int) (nextSeq % Limits.MAX_SESSION_IN_FLIGHT)] = false;
+        return new Request.Tag(sessionMs, sessionRandom, nextSeq++, completedBelow);
     }
 
     /** Marks a write as completed: it has received its response or was never sent, and it will not be retried. */
-    void answered(long seq) {
-        answered[(int) (seq % Limits.SESSION_WINDOW)] = true;
-        while (answeredBelow < nextSeq && answered[(int) (answeredBelow % Limits.SESSION_WINDOW)]) {
-            answeredBelow++;
+    void markCompleted(long seq) {
+        completed[(int) (seq % Limits.MAX_SESSION_IN_FLIGHT)] = true;
+        while (completedBelow < nextSeq && completed[(int) (completedBelow % Limits.MAX_SESSION_IN_FLIGHT)]) {
+            completedBelow++;
         }
     }
 
@@ -54,9 +54,9 @@ final class Session {
      * @param rememberedFromMs the node's eviction threshold, or 0 if an older release did not report it, in which case
      *     the timestamp is advanced in exponentially growing steps
      */
-    Session next(long nowMs, long rememberedFromMs, int tries, RandomGenerator random) {
-        long toldMs = Math.min(DAY_MS, rememberedFromMs - nowMs);
-        long aheadMs = toldMs > 0 ? toldMs : 1000L << Math.min(tries, 22);
+    Session createReplacement(long nowMs, long rememberedFromMs, int tries, RandomGenerator random) {
+        long reportedSkewMs = Math.min(DAY_MS, rememberedFromMs - nowMs);
+        long aheadMs = reportedSkewMs > 0 ? reportedSkewMs : 1000L << Math.min(tries, 22);
         long nextMs = Math.max(sessionMs, rememberedFromMs) + aheadMs;
         return new Session(Math.max(nowMs, nextMs), random.nextLong());
     }
@@ -69,7 +69,7 @@ final class Session {
         retired = true;
     }
 
-    boolean retired() {
+    boolean isRetired() {
         return retired;
     }
 }

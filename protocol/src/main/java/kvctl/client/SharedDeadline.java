@@ -9,11 +9,11 @@ import java.util.function.BooleanSupplier;
  * @param deadlineMs the deadline on the transport's clock
  * @param cancelled returns true once the caller no longer wants the results; may be called from any thread
  */
-record SharedDeadline(long untilMs, BooleanSupplier gone) {
+record SharedDeadline(long deadlineMs, BooleanSupplier cancelled) {
     /** A deadline that never expires and is never cancelled, for independent requests. */
     static final SharedDeadline NONE = new SharedDeadline(Long.MAX_VALUE, () -> false);
 
-    boolean isOver(long nowMs) {
-        return nowMs >= untilMs || gone.getAsBoolean();
+    boolean isExpiredOrCancelled(long nowMs) {
+        return nowMs >= deadlineMs || cancelled.getAsBoolean();
     }
 }

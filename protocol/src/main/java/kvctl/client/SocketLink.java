@@ -29,10 +29,10 @@ final class SocketLink implements Transport.Link {
      * The backpressure limit: new requests are rejected while more than this many bytes are waiting to be written
      * (HAZARDS A1).
      */
-    private static final int OUT_MAX_BYTES = 32 << 20;
+    private static final int MAX_PENDING_OUTPUT_BYTES = 32 << 20;
 
     /** I/O buffers that have grown beyond this size are replaced with smaller ones once they have drained. */
-    private static final int KEEP_BYTES = 1 << 20;
+    private static final int MAX_RETAINED_BUFFER_BYTES = 1 << 20;
 
     private final SocketTransport transport;
     private final Supplier<Hello> hello;
@@ -40,7 +40,7 @@ final class SocketLink implements Transport.Link {
     private SocketChannel channel;
 
     /** The TLS layer on top of the socket channel, through which all frames pass; null if TLS is not used. */
-    private TlsChannel sealed;
+    private TlsChannel tlsChannel;
 
     private SelectionKey key;
     private BytesWriter out = new BytesWriter(8 << 10);
@@ -48,7 +48,7 @@ final class SocketLink implements Transport.Link {
     private byte[] in = new byte[16 << 10];
     private int inSize;
     private boolean connected;
-    private boolean welcome;
+    private boolean helloAccepted;
     private boolean dirty;
     private boolean closed;
 
@@ -65,27 +65,27 @@ final class SocketLink implements Transport.Link {
             int port = Integer.parseInt(address.substring(colon + 1));
             String host = address.substring(0, colon);
             if (transport.tls() != null) {
-                long sinceNs = System.nanoTime();
-                sealed = new TlsChannel(channel, transport.tls().dialling(host, port));
-                transport.shookHandsSince(sinceNs);
+                long startNs = System.nanoTime();
+                tlsChannel = new TlsChannel(channel, transport.tls().dialling(host, port));
+                transport.recordHandshakeTime(startNs);
             }
             if (channel.connect(new InetSocketAddress(host, port))) {
-                transport.execute(this::connected);
+                transport.execute(this::onConnected);
             }
         } catch (IOException | IllegalArgumentException e) {
             // Report the failure later, because the listener must not be called from within connect().
-            transport.execute(() -> failed(e));
+            transport.execute(() -> onFailure(e));
         }
     }
 
     @Override
-    public boolean send(Frame.Ask ask) {
-        if (closed || out.size() - written > OUT_MAX_BYTES) {
+    public boolean send(Frame.Ask request) {
+        if (closed || out.size() - written > MAX_PENDING_OUTPUT_BYTES) {
             return false;
         }
         int before = out.size();
         try {
-            Frames.write(out, ask);
+            Frames.write(out, request);
         } catch (IllegalArgumentException tooLong) {
             out.truncate(before);
             return false;
@@ -104,10 +104,10 @@ final class SocketLink implements Transport.Link {
             return;
         }
         try {
-            if (sealed == null) {
+            if (tlsChannel == null) {
                 channel.close();
             } else {
-                sealed.close();
+                tlsChannel.close();
             }
         } catch (IOException e) {
             // The connection is being discarded, so a failure to close it does not matter.
@@ -115,13 +115,13 @@ final class SocketLink implements Transport.Link {
     }
 
     /** Handles the connect, read and write events that the selector has reported for this connection. */
-    void ready() {
+    void onSelected() {
         if (closed) {
             return;
         }
         try {
             if (key.isConnectable() && channel.finishConnect()) {
-                connected();
+                onConnected();
             }
             if (!closed && key.isReadable()) {
                 read();
@@ -130,11 +130,11 @@ final class SocketLink implements Transport.Link {
                 markDirty();
             }
         } catch (IOException e) {
-            failed(e);
+            onFailure(e);
         }
     }
 
-    private void connected() {
+    private void onConnected() {
         if (!closed && !connected) {
             connected = true;
             Frames.write(out, hello.get());
@@ -157,26 +157,26 @@ final class SocketLink implements Transport.Link {
             return;
         }
         try {
-            ByteBuffer buffer = transport.buffer();
+            ByteBuffer buffer = transport.sharedBuffer();
             while (written < out.size()) {
                 buffer.clear();
                 buffer.put(out.array(), written, Math.min(buffer.capacity(), out.size() - written));
                 buffer.flip();
-                written += sealed == null ? channel.write(buffer) : throughTls(buffer, true);
+                written += tlsChannel == null ? channel.write(buffer) : transferWithTls(buffer, true);
                 if (buffer.hasRemaining()) {
-                    compactOut();
-                    await(sealed == null || sealed.isBlocked());
+                    compactOutputBuffer();
+                    updateInterestOps(tlsChannel == null || tlsChannel.isWriteBlocked());
                     return;
                 }
             }
             written = 0;
             out.truncate(0);
-            if (out.array().length > KEEP_BYTES) {
+            if (out.array().length > MAX_RETAINED_BUFFER_BYTES) {
                 out = new BytesWriter(8 << 10);
             }
-            await(sealed != null && sealed.isBlocked());
+            updateInterestOps(tlsChannel != null && tlsChannel.isWriteBlocked());
         } catch (IOException e) {
-            failed(e);
+            onFailure(e);
         }
     }
 
@@ -184,20 +184,20 @@ final class SocketLink implements Transport.Link {
      * Writes or reads through the TLS layer. Until the node has responded to the hello frame, the time spent here is
      * recorded as handshake time.
      */
-    private int throughTls(ByteBuffer buffer, boolean writes) throws IOException {
-        long sinceNs = welcome ? 0 : System.nanoTime();
-        int count = writes ? sealed.write(buffer) : sealed.read(buffer);
-        if (!welcome) {
-            transport.shookHandsSince(sinceNs);
+    private int transferWithTls(ByteBuffer buffer, boolean isWrite) throws IOException {
+        long startNs = helloAccepted ? 0 : System.nanoTime();
+        int count = isWrite ? tlsChannel.write(buffer) : tlsChannel.read(buffer);
+        if (!helloAccepted) {
+            transport.recordHandshakeTime(startNs);
         }
         return count;
     }
 
     /** Registers interest in read events and, if {@code wantsWrite} is true, in write events. */
-    private void await(boolean room) {
-        int wanted = room ? SelectionKey.OP_READ | SelectionKey.OP_WRITE : SelectionKey.OP_READ;
-        if (key.interestOps() != wanted) {
-            key.interestOps(wanted);
+    private void updateInterestOps(boolean wantsWrite) {
+        int ops = wantsWrite ? SelectionKey.OP_READ | SelectionKey.OP_WRITE : SelectionKey.OP_READ;
+        if (key.interestOps() != ops) {
+            key.interestOps(ops);
         }
     }
 
@@ -205,7 +205,7 @@ final class SocketLink implements Transport.Link {
      * Discards the bytes already written once they make up more than half of the output buffer, so that it does not
      * grow without bound.
      */
-    private void compactOut() {
+    private void compactOutputBuffer() {
         if (written > out.size() / 2) {
             BytesWriter rest = new BytesWriter(Math.max(8 << 10, out.size() - written));
             rest.raw(out.array(), written, out.size() - written);
@@ -215,14 +215,14 @@ final class SocketLink implements Transport.Link {
     }
 
     private void read() throws IOException {
-        ByteBuffer buffer = transport.buffer();
+        ByteBuffer buffer = transport.sharedBuffer();
         buffer.clear();
-        int count = sealed == null ? channel.read(buffer) : throughTls(buffer, false);
-        if (sealed != null && written < out.size()) {
+        int count = tlsChannel == null ? channel.read(buffer) : transferWithTls(buffer, false);
+        if (tlsChannel != null && written < out.size()) {
             markDirty(); // Output may have been waiting for the TLS handshake, which may now be complete.
         }
         if (count < 0) {
-            closed(Transport.Closed.LOST, "closed the connection");
+            closeAndNotify(Transport.Closed.LOST, "closed the connection");
             return;
         }
         buffer.flip();
@@ -232,36 +232,36 @@ final class SocketLink implements Transport.Link {
         buffer.get(in, inSize, count);
         inSize += count;
         try {
-            parse();
+            parseFrames();
         } catch (ProtocolException e) {
-            closed(Transport.Closed.LOST, "sent an invalid answer: " + e.getMessage());
+            closeAndNotify(Transport.Closed.LOST, "sent an invalid answer: " + e.getMessage());
         }
     }
 
-    private void parse() throws ProtocolException {
-        int at = 0;
-        while (!closed && inSize - at >= Frames.HEADER_BYTES) {
-            int max = welcome ? Limits.FRAME_MAX_BYTES : Limits.HELLO_FRAME_MAX_BYTES;
-            int length = Frames.bodyLength(in, at, max);
-            if (inSize - at - Frames.HEADER_BYTES < length) {
+    private void parseFrames() throws ProtocolException {
+        int offset = 0;
+        while (!closed && inSize - offset >= Frames.HEADER_BYTES) {
+            int max = helloAccepted ? Limits.MAX_FRAME_BYTES : Limits.MAX_HELLO_FRAME_BYTES;
+            int length = Frames.readBodyLength(in, offset, max);
+            if (inSize - offset - Frames.HEADER_BYTES < length) {
                 break;
             }
-            Frame frame = Frames.read(in, at + Frames.HEADER_BYTES, length);
-            at += Frames.HEADER_BYTES + length;
-            take(frame);
+            Frame frame = Frames.read(in, offset + Frames.HEADER_BYTES, length);
+            offset += Frames.HEADER_BYTES + length;
+            handleFrame(frame);
         }
-        System.arraycopy(in, at, in, 0, inSize - at);
-        inSize -= at;
-        if (in.length > KEEP_BYTES && inSize < KEEP_BYTES / 2) {
-            in = java.util.Arrays.copyOf(in, KEEP_BYTES / 2);
+        System.arraycopy(in, offset, in, 0, inSize - offset);
+        inSize -= offset;
+        if (in.length > MAX_RETAINED_BUFFER_BYTES && inSize < MAX_RETAINED_BUFFER_BYTES / 2) {
+            in = java.util.Arrays.copyOf(in, MAX_RETAINED_BUFFER_BYTES / 2);
         }
     }
 
-    private void take(Frame frame) throws ProtocolException {
-        if (frame instanceof Frame.Answer answer && welcome) {
-            listener.answered(answer.correlationId(), answer.response());
-        } else if (frame instanceof HelloReply.Accepted accepted && !welcome) {
-            welcome = true;
+    private void handleFrame(Frame frame) throws ProtocolException {
+        if (frame instanceof Frame.Answer response && helloAccepted) {
+            listener.answered(response.correlationId(), response.response());
+        } else if (frame instanceof HelloReply.Accepted accepted && !helloAccepted) {
+            helloAccepted = true;
             listener.opened(accepted);
         } else if (frame instanceof HelloReply.Refused refused) {
             Transport.Closed kind = switch (refused.code()) {
@@ -269,31 +269,31 @@ final class SocketLink implements Transport.Link {
                 case FORBIDDEN -> Transport.Closed.FORBIDDEN;
                 default -> Transport.Closed.UNWANTED;
             };
-            closed(kind, "refused the hello: " + refused.message());
+            closeAndNotify(kind, "refused the hello: " + refused.message());
         } else if (frame instanceof Frame.Failure failure) {
-            closed(Transport.Closed.LOST, "closed the connection: " + failure.message());
+            closeAndNotify(Transport.Closed.LOST, "closed the connection: " + failure.message());
         } else {
             throw new ProtocolException("out of turn");
         }
     }
 
-    private void failed(Exception cause) {
+    private void onFailure(Exception cause) {
         if (cause instanceof SSLException && !Tls.isDamage(cause)) {
-            closed(Transport.Closed.FORBIDDEN, Tls.problem(cause));
+            closeAndNotify(Transport.Closed.FORBIDDEN, Tls.problem(cause));
         } else if (cause instanceof ConnectException && !connected) {
-            closed(Transport.Closed.REFUSED, "refused the connection");
+            closeAndNotify(Transport.Closed.REFUSED, "refused the connection");
         } else if (cause instanceof UnresolvedAddressException) {
-            closed(Transport.Closed.REFUSED, "has an unknown host name");
+            closeAndNotify(Transport.Closed.REFUSED, "has an unknown host name");
         } else if (cause instanceof NoRouteToHostException) {
-            closed(Transport.Closed.REFUSED, "has no route to it");
+            closeAndNotify(Transport.Closed.REFUSED, "has no route to it");
         } else if (connected) {
-            closed(Transport.Closed.LOST, "lost the connection (" + cause.getMessage() + ")");
+            closeAndNotify(Transport.Closed.LOST, "lost the connection (" + cause.getMessage() + ")");
         } else {
-            closed(Transport.Closed.LOST, "can't be connected to (" + cause.getMessage() + ")");
+            closeAndNotify(Transport.Closed.LOST, "can't be connected to (" + cause.getMessage() + ")");
         }
     }
 
-    private void closed(Transport.Closed kind, String reason) {
+    private void closeAndNotify(Transport.Closed kind, String reason) {
         if (!closed) {
             close();
             listener.closed(kind, reason);

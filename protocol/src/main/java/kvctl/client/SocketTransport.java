@@ -31,16 +31,16 @@ final class SocketTransport implements Transport {
     static final int BUFFER_BYTES = 256 << 10;
 
     private final ConcurrentLinkedQueue<Runnable> tasks = new ConcurrentLinkedQueue<>();
-    private final AtomicBoolean asleep = new AtomicBoolean();
+    private final AtomicBoolean selecting = new AtomicBoolean();
     private final AtomicLong handshakeNs = new AtomicLong();
-    private final RandomGenerator random = new SplittableRandom(seed());
-    private final List<SocketLink> dirty = new ArrayList<>();
-    private final Thread thread = new Thread(this::run, "kvctl-client");
+    private final RandomGenerator random = new SplittableRandom(generateSeed());
+    private final List<SocketLink> linksToFlush = new ArrayList<>();
+    private final Thread thread = new Thread(this::runEventLoop, "kvctl-client");
     private final Tls tls;
     private ByteBuffer buffer;
     private Selector selector;
-    private Runnable wake;
-    private Consumer<Throwable> broken;
+    private Runnable timerCallback;
+    private Consumer<Throwable> failureHandler;
     private long wakeAtMs = Long.MAX_VALUE;
     private boolean stopping;
     private volatile boolean stopped;
@@ -58,7 +58,7 @@ final class SocketTransport implements Transport {
      * Returns an unpredictable seed, which is needed because session ids are derived from it. Prefers
      * {@code /dev/urandom}, because {@code SecureRandom} is slow to initialize.
      */
-    private static long seed() {
+    private static long generateSeed() {
         try (InputStream device = new FileInputStream("/dev/urandom")) {
             return ByteBuffer.wrap(device.readNBytes(Long.BYTES)).getLong();
         } catch (IOException | BufferUnderflowException noDevice) {
@@ -79,8 +79,8 @@ final class SocketTransport implements Transport {
      * clock. The first handshake in a process takes most of a second, and far longer on a busy machine. That delay is
      * not the node's fault, so it must not count towards any timeout.
      */
-    void shookHandsSince(long sinceNs) {
-        handshakeNs.addAndGet(System.nanoTime() - sinceNs);
+    void recordHandshakeTime(long startNs) {
+        handshakeNs.addAndGet(System.nanoTime() - startNs);
     }
 
     @Override
@@ -94,9 +94,9 @@ final class SocketTransport implements Transport {
     }
 
     @Override
-    public void start(Runnable wakeUp, Consumer<Throwable> whenBroken) {
-        wake = wakeUp;
-        broken = whenBroken;
+    public void start(Runnable onTimer, Consumer<Throwable> onFailure) {
+        timerCallback = onTimer;
+        failureHandler = onFailure;
         try {
             selector = Selector.open();
         } catch (IOException e) {
@@ -117,7 +117,7 @@ final class SocketTransport implements Transport {
         if (stopped && tasks.remove(task)) {
             return false;
         }
-        if (asleep.get() && asleep.compareAndSet(true, false)) {
+        if (selecting.get() && selecting.compareAndSet(true, false)) {
             selector.wakeup();
         }
         return true;
@@ -152,28 +152,28 @@ final class SocketTransport implements Transport {
     }
 
     /** Returns the I/O buffer that all connections share. Its contents are valid for only one read or write. */
-    ByteBuffer buffer() {
+    ByteBuffer sharedBuffer() {
         return buffer;
     }
 
     /** Schedules a connection to be flushed before the event loop next blocks. */
     void flushLater(SocketLink link) {
-        dirty.add(link);
+        linksToFlush.add(link);
     }
 
-    private void run() {
+    private void runEventLoop() {
         buffer = ByteBuffer.allocateDirect(BUFFER_BYTES);
         Throwable failure = null;
         try {
             while (!stopping) {
-                turn();
+                runIteration();
             }
         } catch (Throwable t) {
             failure = t;
         }
         stopped = true;
         if (failure != null) {
-            broken.accept(failure);
+            failureHandler.accept(failure);
         }
         Runnable task;
         while ((task = tasks.poll()) != null) {
@@ -189,27 +189,27 @@ final class SocketTransport implements Transport {
         }
     }
 
-    private void turn() throws IOException {
+    private void runIteration() throws IOException {
         runTasks();
-        flush();
+        flushLinks();
         if (stopping) {
             return; // A thread that is blocked in the selector would keep the process from exiting.
         }
         long waitMs = Math.max(0, wakeAtMs - nowMs());
-        asleep.set(true);
-        if (!tasks.isEmpty() || !dirty.isEmpty() || waitMs == 0) {
+        selecting.set(true);
+        if (!tasks.isEmpty() || !linksToFlush.isEmpty() || waitMs == 0) {
             selector.selectNow();
         } else {
             selector.select(wakeAtMs == Long.MAX_VALUE ? 0 : Math.min(waitMs, TimeUnit.HOURS.toMillis(1)));
         }
-        asleep.set(false);
+        selecting.set(false);
         for (SelectionKey key : selector.selectedKeys()) {
-            ((SocketLink) key.attachment()).ready();
+            ((SocketLink) key.attachment()).onSelected();
         }
         selector.selectedKeys().clear();
         if (nowMs() >= wakeAtMs) {
             wakeAtMs = Long.MAX_VALUE;
-            wake.run();
+            timerCallback.run();
         }
     }
 
@@ -224,10 +224,10 @@ final class SocketTransport implements Transport {
         }
     }
 
-    private void flush() {
-        for (int i = 0; i < dirty.size(); i++) {
-            dirty.get(i).flush();
+    private void flushLinks() {
+        for (int i = 0; i < linksToFlush.size(); i++) {
+            linksToFlush.get(i).flush();
         }
-        dirty.clear();
+        linksToFlush.clear();
     }
 }

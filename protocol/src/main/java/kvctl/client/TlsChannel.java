@@ -14,26 +14,26 @@ import javax.net.ssl.SSLException;
  * until the handshake is complete. This class is not thread-safe.
  */
 final class TlsChannel implements ByteChannel {
-    private static final int PACKETS = 4;
-    private static final ByteBuffer NOTHING = ByteBuffer.allocate(0);
+    private static final int BUFFERED_PACKETS = 4;
+    private static final ByteBuffer EMPTY_BUFFER = ByteBuffer.allocate(0);
 
     private final SocketChannel socket;
     private final SSLEngine engine;
 
     /** Encrypted bytes received from the socket and not yet decrypted. The buffer is kept ready for further filling. */
-    private final ByteBuffer received;
+    private final ByteBuffer encryptedIn;
 
     /** Encrypted bytes that have not been written to the socket yet. They must be sent before any other data. */
-    private final ByteBuffer sealed;
+    private final ByteBuffer encryptedOut;
 
-    private boolean refused;
+    private boolean writeFailed;
 
     TlsChannel(SocketChannel socket, SSLEngine engine) throws SSLException {
         this.socket = socket;
         this.engine = engine;
         int packetBytes = engine.getSession().getPacketBufferSize();
-        this.received = ByteBuffer.allocate(PACKETS * packetBytes);
-        this.sealed = ByteBuffer.allocate(PACKETS * packetBytes).flip();
+        this.encryptedIn = ByteBuffer.allocate(BUFFERED_PACKETS * packetBytes);
+        this.encryptedOut = ByteBuffer.allocate(BUFFERED_PACKETS * packetBytes).flip();
         engine.beginHandshake();
     }
 
@@ -46,33 +46,33 @@ final class TlsChannel implements ByteChannel {
     @Override
     public int read(ByteBuffer plain) throws IOException {
         int before = plain.position();
-        boolean ended = socket.read(received) < 0;
-        received.flip();
+        boolean endOfStream = socket.read(encryptedIn) < 0;
+        encryptedIn.flip();
         SSLEngineResult result;
         do {
-            result = engine.unwrap(received, plain);
-            shakeHands();
+            result = engine.unwrap(encryptedIn, plain);
+            advanceHandshake();
         } while (result.getStatus() == SSLEngineResult.Status.OK
                 && result.bytesConsumed() + result.bytesProduced() > 0);
-        received.compact();
+        encryptedIn.compact();
         if (plain.position() > before) {
             return plain.position() - before;
         }
-        boolean over = ended || result.getStatus() == SSLEngineResult.Status.CLOSED;
-        if (over && !isOpenForData()) {
+        boolean closed = endOfStream || result.getStatus() == SSLEngineResult.Status.CLOSED;
+        if (closed && !isHandshakeComplete()) {
             throw new SSLException("it ended the handshake: does it have tls: in its topology?");
         }
-        return over ? -1 : 0;
+        return closed ? -1 : 0;
     }
 
     /** Encrypts and writes as much data as the socket accepts without blocking. */
     @Override
     public int write(ByteBuffer plain) throws IOException {
         int before = plain.position();
-        shakeHands();
-        boolean taken = true;
-        while (flush() && taken && plain.hasRemaining() && isOpenForData()) {
-            taken = seal(plain);
+        advanceHandshake();
+        boolean encrypted = true;
+        while (flush() && encrypted && plain.hasRemaining() && isHandshakeComplete()) {
+            encrypted = encrypt(plain);
         }
         return plain.position() - before;
     }
@@ -81,20 +81,20 @@ final class TlsChannel implements ByteChannel {
      * Returns whether encrypted output is waiting for the socket to become writable. If it is not, any unwritten data
      * is waiting for the peer instead.
      */
-    boolean isBlocked() {
-        return sealed.hasRemaining();
+    boolean isWriteBlocked() {
+        return encryptedOut.hasRemaining();
     }
 
-    private boolean isOpenForData() {
+    private boolean isHandshakeComplete() {
         return engine.getHandshakeStatus() == HandshakeStatus.NOT_HANDSHAKING;
     }
 
-    private void shakeHands() throws IOException {
+    private void advanceHandshake() throws IOException {
         while (true) {
             HandshakeStatus status = engine.getHandshakeStatus();
             if (status == HandshakeStatus.NEED_TASK) {
                 engine.getDelegatedTask().run();
-            } else if (status != HandshakeStatus.NEED_WRAP || !seal(NOTHING)) {
+            } else if (status != HandshakeStatus.NEED_WRAP || !encrypt(EMPTY_BUFFER)) {
                 flush();
                 return;
             }
@@ -105,24 +105,24 @@ final class TlsChannel implements ByteChannel {
      * Encrypts data into the output buffer. Returns false if that buffer is full or the peer has closed the TLS
      * session.
      */
-    private boolean seal(ByteBuffer plain) throws SSLException {
-        sealed.compact();
+    private boolean encrypt(ByteBuffer plain) throws SSLException {
+        encryptedOut.compact();
         try {
-            return engine.wrap(plain, sealed).getStatus() == SSLEngineResult.Status.OK;
+            return engine.wrap(plain, encryptedOut).getStatus() == SSLEngineResult.Status.OK;
         } finally {
-            sealed.flip();
+            encryptedOut.flip();
         }
     }
 
     /** Writes buffered encrypted data to the socket, and returns true if all of it has been written. */
     private boolean flush() throws IOException {
         try {
-            if (sealed.hasRemaining()) {
-                socket.write(sealed);
+            if (encryptedOut.hasRemaining()) {
+                socket.write(encryptedOut);
             }
-            return !sealed.hasRemaining();
-        } catch (IOException broken) {
-            throw lastWords(broken);
+            return !encryptedOut.hasRemaining();
+        } catch (IOException writeError) {
+            throw diagnoseWriteFailure(writeError);
         }
     }
 
@@ -130,16 +130,16 @@ final class TlsChannel implements ByteChannel {
      * Returns the most informative exception for a failed write. A peer that rejects a certificate sends a TLS alert
      * before it disconnects, and that alert may still be readable.
      */
-    private IOException lastWords(IOException broken) {
-        if (refused) {
-            return broken;
+    private IOException diagnoseWriteFailure(IOException writeError) {
+        if (writeFailed) {
+            return writeError;
         }
-        refused = true;
+        writeFailed = true;
         try {
-            read(ByteBuffer.allocate(received.capacity()));
-            return broken;
-        } catch (IOException said) {
-            return said;
+            read(ByteBuffer.allocate(encryptedIn.capacity()));
+            return writeError;
+        } catch (IOException readError) {
+            return readError;
         }
     }
 
@@ -154,7 +154,7 @@ final class TlsChannel implements ByteChannel {
         try (socket) {
             engine.closeOutbound();
             if (socket.isConnected()) {
-                shakeHands();
+                advanceHandshake();
             }
         }
     }

@@ -30,7 +30,7 @@ public interface Transport {
      *
      * @param onFailure runs at most once, as the last callback, if the transport or a callback throws
      */
-    void start(Runnable wake, java.util.function.Consumer<Throwable> broken);
+    void start(Runnable onTimer, java.util.function.Consumer<Throwable> onFailure);
 
     /**
      * Queues a task to run on the event loop, in submission order. May be called from any thread. Returns false if the
@@ -69,7 +69,7 @@ public interface Transport {
          * Sends a request, preserving the order of calls. Returns false and sends nothing if too much output is pending
          * or the request cannot be encoded.
          */
-        boolean send(Frame.Ask ask);
+        boolean send(Frame.Ask request);
 
         /** Closes the connection. The listener receives no further events. */
         void close();
@@ -112,7 +112,7 @@ public interface Transport {
         SILENT;
 
         /** Returns whether the failure is permanent, so that reconnecting will not help. */
-        boolean isFinal() {
+        boolean isPermanent() {
             return this == UNWANTED || this == FORBIDDEN;
         }
     }

@@ -29,19 +29,19 @@ public final class Watch implements AutoCloseable {
      * The limit on buffered events. A response that would take a non-empty buffer over this size is dropped and
      * requested again later.
      */
-    private static final int HELD_BYTES = 256 << 10;
+    private static final int MAX_BUFFERED_BYTES = 256 << 10;
 
-    private static final int NOBODY = -1;
+    private static final int NO_SHARD = -1;
 
-    private static final int EVENT_BYTES = 64;
+    private static final int EVENT_OVERHEAD_BYTES = 64;
 
     private final KvClient client;
     private final LongSupplier nowMs;
-    private final long waitMs;
+    private final long pollTimeoutMs;
     private final KeyEvent.Scope scope;
     private final byte[] watched;
-    private final CompletableFuture<Void> begun = new CompletableFuture<>();
-    private final ArrayDeque<Answer> answers = new ArrayDeque<>();
+    private final CompletableFuture<Void> established = new CompletableFuture<>();
+    private final ArrayDeque<BufferedResponse> responses = new ArrayDeque<>();
 
     /** The id of the only watched shard, or 0 if all shards are watched. */
     private int firstShard;
@@ -50,17 +50,17 @@ public final class Watch implements AutoCloseable {
     private long[] versions = {};
 
     /** The shards that have not responded to their first poll yet. */
-    private final BitSet silent = new BitSet();
+    private final BitSet awaitingFirstResponse = new BitSet();
 
     /** The shards whose responses were dropped because the buffer was full, and that must be polled again. */
     private final ArrayDeque<Integer> postponed = new ArrayDeque<>();
 
     /** The postponed shard that is currently being polled again. Its response is buffered regardless of its size. */
-    private int recalled = NOBODY;
+    private int resumedShard = NO_SHARD;
 
     private UnaryOperator<KeyEvent> interner = UnaryOperator.identity();
-    private long heldBytes;
-    private KvException ended;
+    private long bufferedBytes;
+    private KvException terminalError;
 
     /** The future of the latest {@link #nextAsync}. */
     private CursorFuture<List<KeyEvent>> reader;
@@ -74,45 +74,47 @@ public final class Watch implements AutoCloseable {
     private KvException lastFailure;
 
     /** The events that share one version, together with the version that their shard had before them. */
-    private record Batch(int place, List<KeyEvent> events, long previousVersion) {}
+    private record Batch(int shardIndex, List<KeyEvent> events, long previousVersion) {}
 
     /** The buffered events of one poll response. Once they are consumed, the shard's position is {@code version}. */
-    private record Answer(int place, ArrayDeque<KeyEvent> events, long version, long bytes) {}
+    private record BufferedResponse(
+            int shardIndex, ArrayDeque<KeyEvent> events, long version, long estimateSizeBytes) {}
 
-    Watch(KvClient client, LongSupplier nowMs, long waitMs, KeyEvent.Scope scope, byte[] watched) {
+    Watch(KvClient client, LongSupplier nowMs, long pollTimeoutMs, KeyEvent.Scope scope, byte[] watched) {
         this.client = client;
         this.nowMs = nowMs;
-        this.waitMs = Math.max(1, waitMs);
+        this.pollTimeoutMs = Math.max(1, pollTimeoutMs);
         this.scope = scope;
         this.watched = watched.clone();
     }
 
-    Watch begin(String after) {
-        String problem = scope == KeyEvent.Scope.KEY || watched.length > 0 ? Limits.keyProblem(watched) : null;
+    Watch start(String after) {
+        String problem = scope == KeyEvent.Scope.KEY || watched.length > 0 ? Limits.validateKey(watched) : null;
         if (problem != null) {
-            end(KvException.definite(KvException.Code.BAD_REQUEST, problem));
+            terminate(KvException.notApplied(KvException.Code.BAD_REQUEST, problem));
             return this;
         }
         client.mapAsync()
-                .thenAccept(map -> begin(map.shardGroups().length, after))
+                .thenAccept(map -> startPolling(map.shardGroups().length, after))
                 .exceptionally(thrown -> {
-                    end(KvClient.failure(thrown));
+                    terminate(KvClient.failure(thrown));
                     return null;
                 });
         return this;
     }
 
-    private synchronized void begin(int shards, String after) {
-        int only = scope == KeyEvent.Scope.KEY ? Shards.of(watched, shards) : Shards.ofPrefix(watched, shards);
-        firstShard = Math.max(0, only);
-        versions = versions(after, only < 0 ? shards : 1);
-        silent.set(0, versions.length);
-        for (int place = 0; place < versions.length; place++) {
-            ask(place);
+    private synchronized void startPolling(int shards, String after) {
+        int onlyShardId =
+                scope == KeyEvent.Scope.KEY ? Shards.forKey(watched, shards) : Shards.forPrefix(watched, shards);
+        firstShard = Math.max(0, onlyShardId);
+        versions = parsePosition(after, onlyShardId < 0 ? shards : 1);
+        awaitingFirstResponse.set(0, versions.length);
+        for (int shardIndex = 0; shardIndex < versions.length; shardIndex++) {
+            pollShard(shardIndex);
         }
     }
 
-    private static long[] versions(String position, int shards) {
+    private static long[] parsePosition(String position, int shards) {
         long[] versions = new long[shards];
         if (position == null || position.equals("0")) {
             Arrays.fill(versions, position == null ? Request.Watch.NOW : 0);
@@ -120,14 +122,14 @@ public final class Watch implements AutoCloseable {
         }
         String[] parts = position.split("\\.", -1);
         if (parts.length != shards || !Arrays.stream(parts).allMatch(part -> part.matches("\\d{1,18}"))) {
-            String wanted = shards == 1
+            String expected = shards == 1
                     ? "the version after which it begins, such as 17"
                     : "a version for each of its " + shards + " shards, joined by dots, as an earlier watch told them";
-            throw KvException.definite(
+            throw KvException.notApplied(
                     KvException.Code.BAD_REQUEST,
-                    "'" + position + "' is no position of this watch: give " + wanted + ".");
+                    "'" + position + "' is no position of this watch: give " + expected + ".");
         }
-        Arrays.setAll(versions, place -> Long.parseLong(parts[place]));
+        Arrays.setAll(versions, shardIndex -> Long.parseLong(parts[shardIndex]));
         return versions;
     }
 
@@ -145,15 +147,15 @@ public final class Watch implements AutoCloseable {
      */
     public CompletableFuture<Void> begun() {
         // Each caller gets its own future, so that a timeout or cancellation does not affect the watch.
-        CompletableFuture<Void> own = new CompletableFuture<>();
-        begun.whenComplete((nothing, failure) -> {
+        CompletableFuture<Void> copy = new CompletableFuture<>();
+        established.whenComplete((ignored, failure) -> {
             if (failure == null) {
-                own.complete(null);
+                copy.complete(null);
             } else {
-                own.completeExceptionally(failure);
+                copy.completeExceptionally(failure);
             }
         });
-        return own;
+        return copy;
     }
 
     /**
@@ -167,12 +169,12 @@ public final class Watch implements AutoCloseable {
      * @return a future that fails with a {@link KvException} once the watch has failed or been closed
      */
     public synchronized CompletableFuture<List<KeyEvent>> nextAsync() {
-        if (reader != null && reader.retire()) {
+        if (reader != null && reader.finishRead()) {
             batch = null;
         }
         CursorFuture<List<KeyEvent>> next = new CursorFuture<>(this::releaseConsumedBatch);
         reader = next;
-        deliver();
+        deliverToReader();
         return next;
     }
 
@@ -190,15 +192,15 @@ public final class Watch implements AutoCloseable {
     /**
      * Returns the resume position after the events received so far, from which a new watch on the same keys can
      * continue. It consists of one version per watched shard, joined by dots. Returns null until the watch is
-     * {@linkplain #begun established}.
+     * {@linkplain #established established}.
      */
     public synchronized String position() {
-        if (!begun.isDone() || begun.isCompletedExceptionally()) {
+        if (!established.isDone() || established.isCompletedExceptionally()) {
             return null;
         }
         long[] received = versions.clone();
         if (batch != null && !reader.isReceived()) {
-            received[batch.place()] = batch.previousVersion();
+            received[batch.shardIndex()] = batch.previousVersion();
         }
         return Arrays.stream(received).mapToObj(Long::toString).collect(Collectors.joining("."));
     }
@@ -211,67 +213,71 @@ public final class Watch implements AutoCloseable {
         return unavailable.isEmpty() ? Optional.empty() : Optional.of(lastFailure);
     }
 
-    private void ask(int place) {
-        if (ended != null) {
+    private void pollShard(int shardIndex) {
+        if (terminalError != null) {
             return;
         }
-        Request request =
-                new Request.Watch(firstShard + place, scope, watched, versions[place], silent.get(place) ? 0 : waitMs);
+        Request request = new Request.Watch(
+                firstShard + shardIndex,
+                scope,
+                watched,
+                versions[shardIndex],
+                awaitingFirstResponse.get(shardIndex) ? 0 : pollTimeoutMs);
         Call.Builder builder = new Call.Builder("watch", tag -> request);
-        builder.shardId = firstShard + place;
-        long askedMs = nowMs.getAsLong();
-        client.start(builder).whenComplete((result, thrown) -> {
+        builder.shardId = firstShard + shardIndex;
+        long sentMs = nowMs.getAsLong();
+        client.startCall(builder).whenComplete((result, thrown) -> {
             if (thrown == null) {
-                answered(place, (Response.Events) result.response());
+                onPollResponse(shardIndex, (Response.Events) result.response());
             } else {
-                failed(place, KvClient.failure(thrown), nowMs.getAsLong() - askedMs);
+                onPollFailure(shardIndex, KvClient.failure(thrown), nowMs.getAsLong() - sentMs);
             }
         });
     }
 
-    private synchronized void answered(int place, Response.Events answer) {
-        silent.clear(place);
-        unavailable.clear(place);
-        boolean wasRecalled = endRecall(place);
-        long bytes = bytes(answer);
-        if (answer.events().isEmpty()) {
-            versions[place] = answer.shardVersion();
-            ask(place);
-        } else if (!wasRecalled && !answers.isEmpty() && heldBytes + bytes > HELD_BYTES) {
-            postponed.add(place);
-        } else if (ended == null) {
-            List<KeyEvent> events = answer.events().stream().map(interner).toList();
-            answers.add(new Answer(place, new ArrayDeque<>(events), answer.shardVersion(), bytes));
-            heldBytes += bytes;
+    private synchronized void onPollResponse(int shardIndex, Response.Events response) {
+        awaitingFirstResponse.clear(shardIndex);
+        unavailable.clear(shardIndex);
+        boolean wasResumed = clearResumedShard(shardIndex);
+        long bytes = estimateSizeBytes(response);
+        if (response.events().isEmpty()) {
+            versions[shardIndex] = response.shardVersion();
+            pollShard(shardIndex);
+        } else if (!wasResumed && !responses.isEmpty() && bufferedBytes + bytes > MAX_BUFFERED_BYTES) {
+            postponed.add(shardIndex);
+        } else if (terminalError == null) {
+            List<KeyEvent> events = response.events().stream().map(interner).toList();
+            responses.add(new BufferedResponse(shardIndex, new ArrayDeque<>(events), response.shardVersion(), bytes));
+            bufferedBytes += bytes;
         }
-        recall();
-        if (silent.isEmpty()) {
-            begun.complete(null);
+        resumePostponedShard();
+        if (awaitingFirstResponse.isEmpty()) {
+            established.complete(null);
         }
-        deliver();
+        deliverToReader();
     }
 
     /**
      * Polls one postponed shard again if the buffer has space. Only one is polled at a time, because all but one of
      * several large responses would be dropped again.
      */
-    private void recall() {
-        if (recalled == NOBODY && heldBytes <= HELD_BYTES && !postponed.isEmpty()) {
-            recalled = postponed.remove();
-            ask(recalled);
+    private void resumePostponedShard() {
+        if (resumedShard == NO_SHARD && bufferedBytes <= MAX_BUFFERED_BYTES && !postponed.isEmpty()) {
+            resumedShard = postponed.remove();
+            pollShard(resumedShard);
         }
     }
 
     /** Clears {@link #resumedShard} if it is the given shard, and returns whether it was. */
-    private boolean endRecall(int place) {
-        boolean was = recalled == place;
-        recalled = was ? NOBODY : recalled;
-        return was;
+    private boolean clearResumedShard(int shardIndex) {
+        boolean wasResumed = resumedShard == shardIndex;
+        resumedShard = wasResumed ? NO_SHARD : resumedShard;
+        return wasResumed;
     }
 
-    private static long bytes(Response.Events answer) {
-        return answer.events().stream()
-                .mapToLong(event -> EVENT_BYTES + event.key().length + event.value().length)
+    private static long estimateSizeBytes(Response.Events response) {
+        return response.events().stream()
+                .mapToLong(event -> EVENT_OVERHEAD_BYTES + event.key().length + event.value().length)
                 .sum();
     }
 
@@ -279,25 +285,25 @@ public final class Watch implements AutoCloseable {
      * Handles a failed poll. Once the watch is established, it keeps retrying through outages. A poll that failed
      * immediately terminates the watch, because a retry would also fail immediately.
      */
-    private synchronized void failed(int place, KvException failure, long afterMs) {
-        boolean passes = failure.code().retryable() && failure.code() != KvException.Code.CONFLICT;
-        if (passes && afterMs >= waitMs && silent.isEmpty()) {
-            unavailable.set(place);
+    private synchronized void onPollFailure(int shardIndex, KvException failure, long elapsedMs) {
+        boolean isTransient = failure.code().retryable() && failure.code() != KvException.Code.CONFLICT;
+        if (isTransient && elapsedMs >= pollTimeoutMs && awaitingFirstResponse.isEmpty()) {
+            unavailable.set(shardIndex);
             lastFailure = failure;
-            endRecall(place); // Other postponed shards must not wait for this shard to recover.
-            recall();
-            ask(place);
+            clearResumedShard(shardIndex); // Other postponed shards must not wait for this shard to recover.
+            resumePostponedShard();
+            pollShard(shardIndex);
         } else {
-            end(failure);
+            terminate(failure);
         }
     }
 
-    private void deliver() {
+    private void deliverToReader() {
         if (reader == null || reader.isDone()) {
             return;
         }
-        if (batch == null && !answers.isEmpty() && silent.isEmpty()) {
-            takeBatch(answers.peek());
+        if (batch == null && !responses.isEmpty() && awaitingFirstResponse.isEmpty()) {
+            takeBatch(responses.peek());
         }
         if (reader == null || reader.isDone()) {
             return; // takeBatch() sends a request, and its immediate failure re-enters this method.
@@ -305,8 +311,8 @@ public final class Watch implements AutoCloseable {
         if (batch != null) {
             reader.offer(batch.events());
             releaseConsumedBatch();
-        } else if (ended != null) {
-            reader.completeExceptionally(ended);
+        } else if (terminalError != null) {
+            reader.completeExceptionally(terminalError);
         }
     }
 
@@ -318,31 +324,31 @@ public final class Watch implements AutoCloseable {
         }
     }
 
-    private void takeBatch(Answer answer) {
+    private void takeBatch(BufferedResponse response) {
         List<KeyEvent> taken = new ArrayList<>();
-        long version = answer.events().element().version();
-        while (!answer.events().isEmpty() && answer.events().element().version() == version) {
-            taken.add(answer.events().remove());
+        long version = response.events().element().version();
+        while (!response.events().isEmpty() && response.events().element().version() == version) {
+            taken.add(response.events().remove());
         }
-        batch = new Batch(answer.place(), taken, versions[answer.place()]);
-        versions[answer.place()] = answer.events().isEmpty() ? answer.version() : version;
-        if (answer.events().isEmpty()) {
-            heldBytes -= answers.remove().bytes();
-            recall();
-            ask(answer.place());
+        batch = new Batch(response.shardIndex(), taken, versions[response.shardIndex()]);
+        versions[response.shardIndex()] = response.events().isEmpty() ? response.version() : version;
+        if (response.events().isEmpty()) {
+            bufferedBytes -= responses.remove().estimateSizeBytes();
+            resumePostponedShard();
+            pollShard(response.shardIndex());
         }
     }
 
-    private synchronized void end(KvException why) {
-        ended = ended == null ? why : ended;
-        begun.completeExceptionally(ended);
-        deliver();
+    private synchronized void terminate(KvException cause) {
+        terminalError = terminalError == null ? cause : terminalError;
+        established.completeExceptionally(terminalError);
+        deliverToReader();
     }
 
     /** Closes the watch. A pending read fails with CLOSED. */
     @Override
     public synchronized void close() {
-        answers.clear();
-        end(KvException.definite(KvException.Code.CLOSED, "The watch was closed."));
+        responses.clear();
+        terminate(KvException.notApplied(KvException.Code.CLOSED, "The watch was closed."));
     }
 }

@@ -19,24 +19,24 @@ public final class Ways {
      * @param verb the operation: get, put or append
      * @param value the value to write, or null for a get
      */
-    public static CompletableFuture<Result> send(KvClient client, long wayId, String verb, byte[] key, byte[] value) {
+    public static CompletableFuture<Result> send(KvClient client, long traceId, String verb, byte[] key, byte[] value) {
         Op op = Op.valueOf(verb.toUpperCase(Locale.ROOT));
         byte[] keyCopy = client.copy(key);
         byte[] valueCopy = client.copy(value);
         Call.Builder builder = new Call.Builder(
                 verb,
                 tag -> new Request.Explain(
-                        wayId,
+                        traceId,
                         op == Op.GET ? new Request.Get(keyCopy) : Request.Write.of(op, tag, keyCopy, 0, valueCopy)));
-        return client.ask(op, builder, keyCopy, valueCopy);
+        return client.startKeyOperation(op, builder, keyCopy, valueCopy);
     }
 
     /**
      * Fetches a node's part of a request trace. Fails if the node's release does not support tracing, or if the node
      * cannot be reached within {@code timeoutMs}.
      */
-    public static CompletableFuture<Way> of(KvClient client, int nodeId, long wayId, long limitMs) {
-        return client.askNode("way", nodeId, new Request.GetWay(wayId), limitMs)
-                .thenApply(answer -> ((Response.WayReply) answer).way());
+    public static CompletableFuture<Way> of(KvClient client, int nodeId, long traceId, long timeoutMs) {
+        return client.sendToNode("way", nodeId, new Request.GetWay(traceId), timeoutMs)
+                .thenApply(response -> ((Response.WayReply) response).way());
     }
 }

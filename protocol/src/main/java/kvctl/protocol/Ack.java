@@ -16,8 +16,8 @@ public enum Ack {
     LEADER;
 
     /** Parses {@code quorum} or {@code leader}, ignoring case. Returns null for any other text. */
-    public static Ack of(String word) {
-        return switch (word.toLowerCase(Locale.ROOT)) {
+    public static Ack of(String text) {
+        return switch (text.toLowerCase(Locale.ROOT)) {
             case "quorum" -> QUORUM;
             case "leader" -> LEADER;
             default -> null;

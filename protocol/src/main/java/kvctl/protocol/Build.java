@@ -12,36 +12,36 @@ import java.nio.charset.StandardCharsets;
  * @param commit the abbreviated commit hash, followed by {@code -dirty} if there were uncommitted changes; empty if
  *     unknown
  */
-public record Build(String number, String commit) {
-    private static final int DIGITS = 8;
-    private static final int ALL_DIGITS = 40;
+public record Build(String version, String commit) {
+    private static final int SHORT_HASH_LENGTH = 8;
+    private static final int FULL_HASH_LENGTH = 40;
 
     /** The build of kvctl that this JVM is running. */
-    public static final Build THIS = new Build(ownNumber(), ownCommit());
+    public static final Build CURRENT = new Build(readCurrentVersion(), readCurrentCommit());
 
     /**
      * Parses a build name in the format of {@link #name}. Older releases report only their version, in which case the
      * commit is empty.
      */
-    public static Build named(String name) {
+    public static Build parse(String name) {
         int plus = name.indexOf('+');
         return plus < 0 ? new Build(name, "") : new Build(name.substring(0, plus), name.substring(plus + 1));
     }
 
     /** Returns the version and the commit as a single token, such as {@code 0.1.0+28bc628d}. */
     public String name() {
-        return commit.isEmpty() ? number : number + "+" + commit;
+        return commit.isEmpty() ? version : version + "+" + commit;
     }
 
-    private static String ownNumber() {
+    private static String readCurrentVersion() {
         String version = Build.class.getPackage().getImplementationVersion();
         // The version is null if the classes were not loaded from a jar.
         return version == null ? "0.1.0-dev" : version;
     }
 
-    private static String ownCommit() {
+    private static String readCurrentCommit() {
         try (InputStream in = Build.class.getResourceAsStream("/kvctl/commit")) {
-            return in == null ? "" : commitIn(new String(in.readAllBytes(), StandardCharsets.US_ASCII));
+            return in == null ? "" : parseCommit(new String(in.readAllBytes(), StandardCharsets.US_ASCII));
         } catch (IOException e) {
             return "";
         }
@@ -54,8 +54,10 @@ public record Build(String number, String commit) {
      * @param content the text of the resource, which the build or {@code git archive} fills in; in a plain copy of the
      *     sources it is still a placeholder
      */
-    static String commitIn(String file) {
-        String line = file.strip();
-        return line.length() < ALL_DIGITS ? "" : line.substring(0, DIGITS) + line.substring(ALL_DIGITS);
+    static String parseCommit(String content) {
+        String line = content.strip();
+        return line.length() < FULL_HASH_LENGTH
+                ? ""
+                : line.substring(0, SHORT_HASH_LENGTH) + line.substring(FULL_HASH_LENGTH);
     }
 }

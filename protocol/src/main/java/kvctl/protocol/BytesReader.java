@@ -14,8 +14,8 @@ import java.util.List;
  */
 public final class BytesReader {
     private final byte[] bytes;
-    private final int to;
-    private int at;
+    private final int limit;
+    private int position;
 
     public BytesReader(byte[] bytes) {
         this(bytes, 0, bytes.length);
@@ -25,29 +25,29 @@ public final class BytesReader {
      * Creates a reader of {@code bytes[from..limit)}. The array is not copied and must not be modified while it is
      * being read.
      */
-    public BytesReader(byte[] bytes, int from, int to) {
-        if (from < 0 || to < from || to > bytes.length) {
-            throw new IllegalArgumentException("no such part: " + from + ".." + to + " of " + bytes.length);
+    public BytesReader(byte[] bytes, int from, int limit) {
+        if (from < 0 || limit < from || limit > bytes.length) {
+            throw new IllegalArgumentException("no such part: " + from + ".." + limit + " of " + bytes.length);
         }
         this.bytes = bytes;
-        this.at = from;
-        this.to = to;
+        this.position = from;
+        this.limit = limit;
     }
 
     public int remaining() {
-        return to - at;
+        return limit - position;
     }
 
     /** Checks that all input has been consumed, and throws if there are trailing bytes after the last field. */
     public void end() throws ProtocolException {
-        if (at != to) {
-            throw new ProtocolException((to - at) + " bytes too many at the end of a message");
+        if (position != limit) {
+            throw new ProtocolException((limit - position) + " bytes too many at the end of a message");
         }
     }
 
     public int u8() throws ProtocolException {
-        need(1);
-        return bytes[at++] & 0xff;
+        requireBytes(1);
+        return bytes[position++] & 0xff;
     }
 
     public boolean bool() throws ProtocolException {
@@ -59,16 +59,16 @@ public final class BytesReader {
     }
 
     public int u32() throws ProtocolException {
-        need(4);
-        int value = ByteBuffer.wrap(bytes, at, 4).getInt();
-        at += 4;
+        requireBytes(4);
+        int value = ByteBuffer.wrap(bytes, position, 4).getInt();
+        position += 4;
         return value;
     }
 
     public long u64() throws ProtocolException {
-        need(8);
-        long value = ByteBuffer.wrap(bytes, at, 8).getLong();
-        at += 8;
+        requireBytes(8);
+        long value = ByteBuffer.wrap(bytes, position, 8).getLong();
+        position += 8;
         return value;
     }
 
@@ -112,7 +112,7 @@ public final class BytesReader {
     }
 
     /** Decodes one item of a list. */
-    interface Item<T> {
+    interface ItemReader<T> {
         T read(BytesReader in) throws ProtocolException;
     }
 
@@ -120,53 +120,53 @@ public final class BytesReader {
      * Reads a list, encoded as a varint count followed by the items. Each item occupies at least {@code itemMinBytes}
      * bytes.
      */
-    <T> List<T> list(int itemMinBytes, Item<T> item) throws ProtocolException {
-        return list(itemMinBytes, Integer.MAX_VALUE, item);
+    <T> List<T> readList(int itemMinBytes, ItemReader<T> itemReader) throws ProtocolException {
+        return readList(itemMinBytes, Integer.MAX_VALUE, itemReader);
     }
 
     /**
      * Reads a list, encoded as a varint count followed by the items, and rejects it if it has more than
      * {@code maxCount} items.
      */
-    <T> List<T> list(int itemMinBytes, int most, Item<T> item) throws ProtocolException {
+    <T> List<T> readList(int itemMinBytes, int maxCount, ItemReader<T> itemReader) throws ProtocolException {
         int count = count(itemMinBytes);
-        if (count > most) {
-            throw new ProtocolException(count + " items announced; " + most + " is the limit");
+        if (count > maxCount) {
+            throw new ProtocolException(count + " items announced; " + maxCount + " is the limit");
         }
         List<T> items = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
-            items.add(item.read(this));
+            items.add(itemReader.read(this));
         }
         return items;
     }
 
     /** Reads a varint that must fit into a non-negative {@code int}. */
-    int id() throws ProtocolException {
+    int varintAsInt() throws ProtocolException {
         return varint(Integer.MAX_VALUE);
     }
 
     /** Reads a byte string that is prefixed with its length as a varint, and returns a copy of it. */
     public byte[] bytes() throws ProtocolException {
         int length = count(1);
-        at += length;
-        return Arrays.copyOfRange(bytes, at - length, at);
+        position += length;
+        return Arrays.copyOfRange(bytes, position - length, position);
     }
 
     /** Reads exactly {@code length} bytes, with no length prefix, and returns a copy of them. */
     public byte[] raw(int length) throws ProtocolException {
-        need(length);
-        at += length;
-        return Arrays.copyOfRange(bytes, at - length, at);
+        requireBytes(length);
+        position += length;
+        return Arrays.copyOfRange(bytes, position - length, position);
     }
 
     /** Reads a UTF-8 string that is prefixed with its length in bytes as a varint. */
     public String string() throws ProtocolException {
         int length = count(1);
-        at += length;
+        position += length;
         try {
             return StandardCharsets.UTF_8
                     .newDecoder()
-                    .decode(ByteBuffer.wrap(bytes, at - length, length))
+                    .decode(ByteBuffer.wrap(bytes, position - length, length))
                     .toString();
         } catch (CharacterCodingException e) {
             throw new ProtocolException("a text is not UTF-8");
@@ -174,13 +174,13 @@ public final class BytesReader {
     }
 
     /** Appends the unread bytes to {@code out} without advancing this reader. */
-    void copyTo(BytesWriter out) {
-        out.raw(bytes, at, to - at);
+    void copyRemainingTo(BytesWriter out) {
+        out.raw(bytes, position, limit - position);
     }
 
-    private void need(int length) throws ProtocolException {
-        if (length < 0 || to - at < length) {
-            throw new ProtocolException("a message ends " + (length - (to - at)) + " bytes too early");
+    private void requireBytes(int length) throws ProtocolException {
+        if (length < 0 || limit - position < length) {
+            throw new ProtocolException("a message ends " + (length - (limit - position)) + " bytes too early");
         }
     }
 }

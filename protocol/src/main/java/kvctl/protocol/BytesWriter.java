@@ -43,7 +43,7 @@ public final class BytesWriter {
     }
 
     public void u8(int value) {
-        room(1);
+        ensureWritable(1);
         bytes[size++] = (byte) value;
     }
 
@@ -52,7 +52,7 @@ public final class BytesWriter {
     }
 
     public void u32(int value) {
-        room(4);
+        ensureWritable(4);
         setU32(size, value);
         size += 4;
     }
@@ -63,15 +63,15 @@ public final class BytesWriter {
     }
 
     /** Overwrites four previously written bytes at {@code offset} with a big-endian integer. */
-    public void setU32(int at, int value) {
-        bytes[at] = (byte) (value >>> 24);
-        bytes[at + 1] = (byte) (value >>> 16);
-        bytes[at + 2] = (byte) (value >>> 8);
-        bytes[at + 3] = (byte) value;
+    public void setU32(int offset, int value) {
+        bytes[offset] = (byte) (value >>> 24);
+        bytes[offset + 1] = (byte) (value >>> 16);
+        bytes[offset + 2] = (byte) (value >>> 8);
+        bytes[offset + 3] = (byte) value;
     }
 
     public void varint(long value) {
-        room(10);
+        ensureWritable(10);
         long rest = value;
         while ((rest & ~0x7fL) != 0) {
             bytes[size++] = (byte) (rest | 0x80);
@@ -82,7 +82,7 @@ public final class BytesWriter {
 
     /** Writes a range of bytes with no length prefix. */
     public void raw(byte[] source, int from, int length) {
-        room(length);
+        ensureWritable(length);
         System.arraycopy(source, from, bytes, size, length);
         size += length;
     }
@@ -99,16 +99,16 @@ public final class BytesWriter {
     }
 
     /** Writes a list as a varint count followed by the items. */
-    <T> void list(List<T> items, BiConsumer<BytesWriter, T> writeItem) {
+    <T> void writeList(List<T> items, BiConsumer<BytesWriter, T> writeItem) {
         varint(items.size());
         for (T item : items) {
             writeItem.accept(this, item);
         }
     }
 
-    private void room(int more) {
-        if (bytes.length - size < more) {
-            bytes = Arrays.copyOf(bytes, Math.max(Math.addExact(size, more), bytes.length * 2));
+    private void ensureWritable(int length) {
+        if (bytes.length - size < length) {
+            bytes = Arrays.copyOf(bytes, Math.max(Math.addExact(size, length), bytes.length * 2));
         }
     }
 }

@@ -44,51 +44,51 @@ import javax.security.auth.x500.X500Principal;
  */
 public final class Certificates {
     /** The base name of the certificate authority's files, {@code ca.pem} and {@code ca-key.pem}. */
-    public static final String CA = "ca";
+    public static final String CA_NAME = "ca";
 
     /**
      * How many days longer a CA is valid than the first certificates that it signs, so that clients can keep their
      * {@code ca.pem} when those certificates are renewed.
      */
-    private static final int AUTHORITY_MORE_DAYS = 3650;
+    private static final int CA_EXTRA_VALIDITY_DAYS = 3650;
 
-    private static final List<String> OF_AUTHORITY =
+    private static final List<String> CA_EXTENSION_ARGS =
             List.of("-ext", "bc:c=ca:true,pathlen:0", "-ext", "ku:c=keyCertSign");
-    private static final String KEY_BEGINS = "-----BEGIN PRIVATE KEY-----";
-    private static final String CERTIFICATE_BEGINS = "-----BEGIN CERTIFICATE-----";
-    private static final DateTimeFormatter START = DateTimeFormatter.ofPattern("yyyy/MM/dd HH:mm:ss");
+    private static final String PEM_KEY_HEADER = "-----BEGIN PRIVATE KEY-----";
+    private static final String PEM_CERTIFICATE_HEADER = "-----BEGIN CERTIFICATE-----";
+    private static final DateTimeFormatter START_DATE_FORMAT = DateTimeFormatter.ofPattern("yyyy/MM/dd HH:mm:ss");
 
     /**
      * The password of the temporary key store. It need not be secret, because the file exists only briefly, in a
      * directory that only its owner can access.
      */
-    private static final String PASSWORD = "nothing to hide";
+    private static final String KEY_STORE_PASSWORD = "nothing to hide";
 
-    private static final String PASSWORD_VARIABLE = "KVCTL_KEYSTORE";
+    private static final String PASSWORD_ENV_VAR = "KVCTL_KEYSTORE";
 
-    private final Path folder;
-    private final LocalDateTime from;
-    private final int days;
+    private final Path directory;
+    private final LocalDateTime validFrom;
+    private final int validityDays;
 
     /** Thrown when a certificate has to be signed but the directory does not contain the CA's private key. */
-    public static final class NoKey extends IOException {
+    public static final class MissingCaKeyException extends IOException {
         private static final long serialVersionUID = 1;
 
-        NoKey(Path file) {
+        MissingCaKeyException(Path file) {
             super(file + " is missing");
         }
     }
 
     /** A private key and its certificate. */
-    private record Pair(PrivateKey key, X509Certificate certificate) {
-        String keyText() {
-            return pem("PRIVATE KEY", key.getEncoded());
+    private record KeyAndCertificate(PrivateKey key, X509Certificate certificate) {
+        String keyPem() {
+            return encodePem("PRIVATE KEY", key.getEncoded());
         }
     }
 
     /** An operation that uses a temporary PKCS #12 key store file. */
-    private interface Work<T> {
-        T with(Path store) throws IOException, GeneralSecurityException;
+    private interface KeyStoreTask<T> {
+        T run(Path store) throws IOException, GeneralSecurityException;
     }
 
     /**
@@ -98,10 +98,10 @@ public final class Certificates {
      * @param validFrom the start of the validity period, in local time
      * @param validityDays the length of the validity period in days
      */
-    public Certificates(Path folder, LocalDateTime from, int days) {
-        this.folder = folder;
-        this.from = from;
-        this.days = days;
+    public Certificates(Path directory, LocalDateTime validFrom, int validityDays) {
+        this.directory = directory;
+        this.validFrom = validFrom;
+        this.validityDays = validityDays;
     }
 
     /**
@@ -111,26 +111,28 @@ public final class Certificates {
      * @return the names of the certificates that were created
      * @throws IOException with a one-line message for the user
      */
-    public List<String> make(Map<String, List<String>> hostsOf) throws IOException {
-        Map<String, List<String>> missing = new LinkedHashMap<>(hostsOf);
-        missing.keySet().removeIf(name -> Files.exists(certificate(name)));
+    public List<String> createMissing(Map<String, List<String>> hostsByName) throws IOException {
+        Map<String, List<String>> missing = new LinkedHashMap<>(hostsByName);
+        missing.keySet().removeIf(name -> Files.exists(certificateFile(name)));
         return renew(missing);
     }
 
     /** Creates certificates like {@link #createMissing}, but also replaces those that already exist. */
-    public List<String> renew(Map<String, List<String>> hostsOf) throws IOException {
-        Files.createDirectories(folder);
-        List<String> made = new ArrayList<>();
-        return inStore(store -> {
-            if (!Files.exists(certificate(CA))) {
-                write(CA, keytool(store, CA, days + AUTHORITY_MORE_DAYS, OF_AUTHORITY));
-                made.add(CA);
+    public List<String> renew(Map<String, List<String>> hostsByName) throws IOException {
+        Files.createDirectories(directory);
+        List<String> created = new ArrayList<>();
+        return withTempKeyStore(store -> {
+            if (!Files.exists(certificateFile(CA_NAME))) {
+                writePemFiles(
+                        CA_NAME,
+                        generateWithKeytool(store, CA_NAME, validityDays + CA_EXTRA_VALIDITY_DAYS, CA_EXTENSION_ARGS));
+                created.add(CA_NAME);
             }
-            if (!hostsOf.isEmpty()) {
-                sign(store, signer(), hostsOf);
+            if (!hostsByName.isEmpty()) {
+                issueCertificates(store, readSigningAuthority(), hostsByName);
             }
-            made.addAll(hostsOf.keySet());
-            return made;
+            created.addAll(hostsByName.keySet());
+            return created;
         });
     }
 
@@ -138,57 +140,62 @@ public final class Certificates {
      * Returns the expiry times of the CAs in {@code ca.pem} in epoch milliseconds, starting with the signing CA.
      * Returns an empty list if the file does not exist.
      */
-    public List<Long> authorityEnds() throws IOException {
-        return Files.exists(certificate(CA))
-                ? authorities().stream().map(Tls::endMs).toList()
+    public List<Long> authorityExpiryTimesMs() throws IOException {
+        return Files.exists(certificateFile(CA_NAME))
+                ? readAuthorities().stream().map(Tls::expiryMs).toList()
                 : List.of();
     }
 
     /** Returns whether a new CA has been added for a rotation but does not sign certificates yet. */
-    public boolean hasNextAuthority() throws IOException {
-        return nextAuthority() != null;
+    public boolean hasPendingAuthority() throws IOException {
+        return readPendingAuthority() != null;
     }
 
     /**
      * Starts a CA rotation by adding a new CA to {@code ca.pem}, after the signing CA. Repeating the call does not add
      * another one.
      */
-    public void addAuthority() throws IOException {
-        Pair next = nextAuthority();
-        if (next == null) {
+    public void addPendingAuthority() throws IOException {
+        KeyAndCertificate pending = readPendingAuthority();
+        if (pending == null) {
             // TLS implementations select a CA by its subject name, so each CA needs a unique one.
-            String name = CA + "-" + Long.toHexString(new SecureRandom().nextLong());
-            next = inStore(store -> keytool(store, name, days + AUTHORITY_MORE_DAYS, OF_AUTHORITY));
-            String both = signer().keyText() + next.keyText() + text(List.of(next.certificate()));
-            replace(key(CA), both, true);
+            String name = CA_NAME + "-" + Long.toHexString(new SecureRandom().nextLong());
+            pending = withTempKeyStore(store ->
+                    generateWithKeytool(store, name, validityDays + CA_EXTRA_VALIDITY_DAYS, CA_EXTENSION_ARGS));
+            String keyFileContent =
+                    readSigningAuthority().keyPem() + pending.keyPem() + toPem(List.of(pending.certificate()));
+            replaceAtomically(keyFile(CA_NAME), keyFileContent, true);
         }
-        Set<X509Certificate> all = new LinkedHashSet<>(authorities());
-        all.add(next.certificate());
-        replace(certificate(CA), text(all), false);
+        Set<X509Certificate> all = new LinkedHashSet<>(readAuthorities());
+        all.add(pending.certificate());
+        replaceAtomically(certificateFile(CA_NAME), toPem(all), false);
     }
 
     /**
      * Reissues all certificates with the pending CA and makes it the signing CA. The call can safely be repeated if it
      * was interrupted.
      */
-    public void switchAuthority(Map<String, List<String>> hostsOf) throws IOException {
-        Pair next = Objects.requireNonNull(nextAuthority());
-        inStore(store -> sign(store, next, hostsOf));
-        Set<X509Certificate> all = new LinkedHashSet<>(List.of(next.certificate()));
-        all.addAll(authorities());
-        replace(certificate(CA), text(all), false);
-        replace(key(CA), next.keyText(), true);
+    public void activatePendingAuthority(Map<String, List<String>> hostsByName) throws IOException {
+        KeyAndCertificate pending = Objects.requireNonNull(readPendingAuthority());
+        withTempKeyStore(store -> issueCertificates(store, pending, hostsByName));
+        Set<X509Certificate> all = new LinkedHashSet<>(List.of(pending.certificate()));
+        all.addAll(readAuthorities());
+        replaceAtomically(certificateFile(CA_NAME), toPem(all), false);
+        replaceAtomically(keyFile(CA_NAME), pending.keyPem(), true);
     }
 
     /** Returns the names of the certificates in the directory that were issued by an older CA than the signing one. */
-    public List<String> ofOlderAuthorities() throws IOException {
-        X500Principal signer = authorities().get(0).getSubjectX500Principal();
+    public List<String> listSignedByOldAuthorities() throws IOException {
+        X500Principal signer = readAuthorities().get(0).getSubjectX500Principal();
         Set<String> names = new TreeSet<>();
-        try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, "*.pem")) {
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*.pem")) {
             for (Path file : files) {
                 String name = file.getFileName().toString().replaceFirst("\\.pem$", "");
-                if (Files.exists(key(name))
-                        && !read(file).get(0).getIssuerX500Principal().equals(signer)) {
+                if (Files.exists(keyFile(name))
+                        && !readCertificates(file)
+                                .get(0)
+                                .getIssuerX500Principal()
+                                .equals(signer)) {
                     names.add(name);
                 }
             }
@@ -197,68 +204,71 @@ public final class Certificates {
     }
 
     /** Removes all CAs except the signing one from {@code ca.pem}. */
-    public void dropOlderAuthorities() throws IOException {
-        replace(certificate(CA), text(authorities().subList(0, 1)), false);
+    public void removeOldAuthorities() throws IOException {
+        replaceAtomically(certificateFile(CA_NAME), toPem(readAuthorities().subList(0, 1)), false);
     }
 
-    private Path certificate(String name) {
-        return folder.resolve(name + ".pem");
+    private Path certificateFile(String name) {
+        return directory.resolve(name + ".pem");
     }
 
-    private Path key(String name) {
-        return folder.resolve(name + "-key.pem");
+    private Path keyFile(String name) {
+        return directory.resolve(name + "-key.pem");
     }
 
-    private List<X509Certificate> authorities() throws IOException {
-        return read(certificate(CA));
+    private List<X509Certificate> readAuthorities() throws IOException {
+        return readCertificates(certificateFile(CA_NAME));
     }
 
-    private static List<X509Certificate> read(Path file) throws IOException {
+    private static List<X509Certificate> readCertificates(Path file) throws IOException {
         try {
-            return Tls.certificates(file);
+            return Tls.readCertificates(file);
         } catch (GeneralSecurityException e) {
             throw new IOException(file + " can't be used: " + e.getMessage(), e);
         }
     }
 
-    private String authorityKeys() throws IOException {
-        if (!Files.exists(key(CA))) {
-            throw new NoKey(key(CA));
+    private String readAuthorityKeys() throws IOException {
+        if (!Files.exists(keyFile(CA_NAME))) {
+            throw new MissingCaKeyException(keyFile(CA_NAME));
         }
-        return Files.readString(key(CA));
+        return Files.readString(keyFile(CA_NAME));
     }
 
-    private Pair signer() throws IOException {
-        return pair(authorityKeys(), authorities().get(0));
+    private KeyAndCertificate readSigningAuthority() throws IOException {
+        return parseAuthorityKey(readAuthorityKeys(), readAuthorities().get(0));
     }
 
     /** Returns the CA that was added for a rotation but does not sign yet, or null if there is none. */
-    private Pair nextAuthority() throws IOException {
-        String keys = authorityKeys();
-        int keyAt = keys.lastIndexOf(KEY_BEGINS);
-        int certificateAt = keys.indexOf(CERTIFICATE_BEGINS, keyAt);
-        if (keyAt == keys.indexOf(KEY_BEGINS) || certificateAt < 0) {
+    private KeyAndCertificate readPendingAuthority() throws IOException {
+        String keys = readAuthorityKeys();
+        int keyStart = keys.lastIndexOf(PEM_KEY_HEADER);
+        int certificateStart = keys.indexOf(PEM_CERTIFICATE_HEADER, keyStart);
+        if (keyStart == keys.indexOf(PEM_KEY_HEADER) || certificateStart < 0) {
             return null;
         }
         try {
             InputStream in =
-                    new ByteArrayInputStream(keys.substring(certificateAt).getBytes(StandardCharsets.UTF_8));
-            return pair(keys.substring(keyAt), (X509Certificate)
+                    new ByteArrayInputStream(keys.substring(certificateStart).getBytes(StandardCharsets.UTF_8));
+            return parseAuthorityKey(keys.substring(keyStart), (X509Certificate)
                     CertificateFactory.getInstance("X.509").generateCertificate(in));
         } catch (GeneralSecurityException e) {
-            throw new IOException(key(CA) + " can't be used: " + e.getMessage(), e);
+            throw new IOException(keyFile(CA_NAME) + " can't be used: " + e.getMessage(), e);
         }
     }
 
-    private Pair pair(String key, X509Certificate certificate) throws IOException {
-        return new Pair(Tls.key(key, key(CA), certificate.getPublicKey().getAlgorithm()), certificate);
+    private KeyAndCertificate parseAuthorityKey(String key, X509Certificate certificate) throws IOException {
+        return new KeyAndCertificate(
+                Tls.parsePrivateKey(
+                        key, keyFile(CA_NAME), certificate.getPublicKey().getAlgorithm()),
+                certificate);
     }
 
-    private static <T> T inStore(Work<T> work) throws IOException {
+    private static <T> T withTempKeyStore(KeyStoreTask<T> task) throws IOException {
         Path temp = Files.createTempDirectory("kvctl-certs");
         Path store = temp.resolve("store.p12");
         try {
-            return work.with(store);
+            return task.run(store);
         } catch (GeneralSecurityException e) {
             throw new IOException("can't make certificates: " + e.getMessage(), e);
         } finally {
@@ -271,57 +281,63 @@ public final class Certificates {
      * Issues certificates with the given CA and writes their files. No existing file is replaced until all certificates
      * have been generated.
      */
-    private Map<String, Pair> sign(Path store, Pair authority, Map<String, List<String>> hostsOf)
+    private Map<String, KeyAndCertificate> issueCertificates(
+            Path store, KeyAndCertificate authority, Map<String, List<String>> hostsByName)
             throws IOException, GeneralSecurityException {
         KeyStore keys = KeyStore.getInstance("PKCS12");
         keys.load(null, null);
-        keys.setKeyEntry(CA, authority.key(), PASSWORD.toCharArray(), new Certificate[] {authority.certificate()});
+        keys.setKeyEntry(
+                CA_NAME, authority.key(), KEY_STORE_PASSWORD.toCharArray(), new Certificate[] {authority.certificate()
+                });
         try (OutputStream out = Files.newOutputStream(store)) {
-            keys.store(out, PASSWORD.toCharArray());
+            keys.store(out, KEY_STORE_PASSWORD.toCharArray());
         }
-        Map<String, Pair> made = new LinkedHashMap<>();
-        for (Map.Entry<String, List<String>> each : hostsOf.entrySet()) {
-            made.put(each.getKey(), keytool(store, each.getKey(), days, signed(each.getValue())));
+        Map<String, KeyAndCertificate> created = new LinkedHashMap<>();
+        for (Map.Entry<String, List<String>> each : hostsByName.entrySet()) {
+            created.put(
+                    each.getKey(),
+                    generateWithKeytool(store, each.getKey(), validityDays, leafCertificateArgs(each.getValue())));
         }
-        for (Map.Entry<String, Pair> each : made.entrySet()) {
-            write(each.getKey(), each.getValue());
+        for (Map.Entry<String, KeyAndCertificate> each : created.entrySet()) {
+            writePemFiles(each.getKey(), each.getValue());
         }
-        return made;
+        return created;
     }
 
-    private static List<String> signed(List<String> hosts) {
-        List<String> words = new ArrayList<>(List.of("-signer", CA, "-ext", "ku:c=digitalSignature"));
-        words.addAll(List.of("-ext", hosts.isEmpty() ? "eku=clientAuth" : "eku=serverAuth,clientAuth"));
+    private static List<String> leafCertificateArgs(List<String> hosts) {
+        List<String> args = new ArrayList<>(List.of("-signer", CA_NAME, "-ext", "ku:c=digitalSignature"));
+        args.addAll(List.of("-ext", hosts.isEmpty() ? "eku=clientAuth" : "eku=serverAuth,clientAuth"));
         if (!hosts.isEmpty()) {
             List<String> names = hosts.stream()
                     .map(host -> (host.matches("[0-9.]+|.*:.*") ? "ip:" : "dns:") + host)
                     .toList();
-            words.addAll(List.of("-ext", "san=" + String.join(",", names)));
+            args.addAll(List.of("-ext", "san=" + String.join(",", names)));
         }
-        return words;
+        return args;
     }
 
-    private Pair keytool(Path store, String name, int validDays, List<String> more)
+    private KeyAndCertificate generateWithKeytool(Path store, String name, int validDays, List<String> extraArgs)
             throws IOException, GeneralSecurityException {
-        List<String> words = new ArrayList<>();
-        words.add(Path.of(System.getProperty("java.home"), "bin", "keytool").toString());
-        words.addAll(List.of("-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-genkeypair", "-alias", name));
+        List<String> args = new ArrayList<>();
+        args.add(Path.of(System.getProperty("java.home"), "bin", "keytool").toString());
+        args.addAll(List.of("-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-genkeypair", "-alias", name));
         // Key stretching would take a third of the time, and the key store password is not secret anyway.
         for (String use : List.of("keyPbe", "certPbe", "mac")) {
-            words.add("-J-Dkeystore.pkcs12." + use + "IterationCount=1");
+            args.add("-J-Dkeystore.pkcs12." + use + "IterationCount=1");
         }
-        words.addAll(List.of("-keyalg", "EC", "-groupname", "secp256r1", "-dname", "CN=" + name + ", O=kvctl"));
-        words.addAll(List.of("-storetype", "PKCS12", "-keystore", store.toString()));
-        words.addAll(List.of("-storepass:env", PASSWORD_VARIABLE));
-        words.addAll(List.of("-startdate", START.format(from), "-validity", Integer.toString(validDays)));
-        words.addAll(more);
-        ProcessBuilder builder = new ProcessBuilder(words).redirectErrorStream(true);
-        builder.environment().put(PASSWORD_VARIABLE, PASSWORD);
+        args.addAll(List.of("-keyalg", "EC", "-groupname", "secp256r1", "-dname", "CN=" + name + ", O=kvctl"));
+        args.addAll(List.of("-storetype", "PKCS12", "-keystore", store.toString()));
+        args.addAll(List.of("-storepass:env", PASSWORD_ENV_VAR));
+        args.addAll(
+                List.of("-startdate", START_DATE_FORMAT.format(validFrom), "-validity", Integer.toString(validDays)));
+        args.addAll(extraArgs);
+        ProcessBuilder builder = new ProcessBuilder(args).redirectErrorStream(true);
+        builder.environment().put(PASSWORD_ENV_VAR, KEY_STORE_PASSWORD);
         Process process = builder.start();
-        String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         try {
             if (process.waitFor() != 0) {
-                throw new IOException("keytool made no certificate for " + name + ": " + said.strip());
+                throw new IOException("keytool made no certificate for " + name + ": " + output.strip());
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -329,32 +345,32 @@ public final class Certificates {
         }
         KeyStore keys = KeyStore.getInstance("PKCS12");
         try (InputStream in = Files.newInputStream(store)) {
-            keys.load(in, PASSWORD.toCharArray());
+            keys.load(in, KEY_STORE_PASSWORD.toCharArray());
         }
-        return new Pair(
-                (PrivateKey) keys.getKey(name, PASSWORD.toCharArray()), (X509Certificate) keys.getCertificate(name));
+        return new KeyAndCertificate((PrivateKey) keys.getKey(name, KEY_STORE_PASSWORD.toCharArray()), (X509Certificate)
+                keys.getCertificate(name));
     }
 
-    private void write(String name, Pair pair) throws IOException {
-        replace(key(name), pair.keyText(), true);
-        replace(certificate(name), text(List.of(pair.certificate())), false);
+    private void writePemFiles(String name, KeyAndCertificate pair) throws IOException {
+        replaceAtomically(keyFile(name), pair.keyPem(), true);
+        replaceAtomically(certificateFile(name), toPem(List.of(pair.certificate())), false);
     }
 
     /** Replaces a file atomically, because nodes and clients may read it at any time. */
-    private void replace(Path path, String text, boolean isSecret) throws IOException {
+    private void replaceAtomically(Path path, String text, boolean isSecret) throws IOException {
         Path file = SymbolicLinks.resolve(path);
-        Path next = file.resolveSibling("." + file.getFileName() + ".new");
-        Files.deleteIfExists(next);
-        Files.createFile(next, isSecret ? forItsUserOnly() : new FileAttribute<?>[0]);
-        Files.writeString(next, text, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
-        Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+        Path tempFile = file.resolveSibling("." + file.getFileName() + ".new");
+        Files.deleteIfExists(tempFile);
+        Files.createFile(tempFile, isSecret ? ownerOnlyAttributes() : new FileAttribute<?>[0]);
+        Files.writeString(tempFile, text, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
+        Files.move(tempFile, file, StandardCopyOption.ATOMIC_MOVE);
     }
 
-    private static String text(Collection<X509Certificate> certificates) throws IOException {
+    private static String toPem(Collection<X509Certificate> certificates) throws IOException {
         StringBuilder text = new StringBuilder();
         try {
             for (X509Certificate each : certificates) {
-                text.append(pem("CERTIFICATE", each.getEncoded()));
+                text.append(encodePem("CERTIFICATE", each.getEncoded()));
             }
         } catch (GeneralSecurityException e) {
             throw new IOException("can't write a certificate: " + e.getMessage(), e);
@@ -362,13 +378,13 @@ public final class Certificates {
         return text.toString();
     }
 
-    private static String pem(String what, byte[] der) {
+    private static String encodePem(String label, byte[] der) {
         String lines = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(der);
-        return "-----BEGIN " + what + "-----\n" + lines + "\n-----END " + what + "-----\n";
+        return "-----BEGIN " + label + "-----\n" + lines + "\n-----END " + label + "-----\n";
     }
 
-    private FileAttribute<?>[] forItsUserOnly() {
-        return folder.getFileSystem().supportedFileAttributeViews().contains("posix")
+    private FileAttribute<?>[] ownerOnlyAttributes() {
+        return directory.getFileSystem().supportedFileAttributeViews().contains("posix")
                 ? new FileAttribute<?>[] {
                     PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"))
                 }

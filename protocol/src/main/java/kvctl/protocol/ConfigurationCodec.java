@@ -42,12 +42,15 @@ public final class ConfigurationCodec {
         long number = in.varint();
         int[] shardGroups = new int[readShardCount(in, 1)];
         for (int i = 0; i < shardGroups.length; i++) {
-            shardGroups[i] = in.id();
+            shardGroups[i] = in.varintAsInt();
         }
         return new Configuration(
                 number,
                 shardGroups,
-                in.list(4, each -> new Configuration.Group(each.id(), each.string(), readIds(each), each.id())));
+                in.readList(
+                        4,
+                        each -> new Configuration.Group(
+                                each.varintAsInt(), each.string(), readIds(each), each.varintAsInt())));
     }
 
     public static void writeChange(BytesWriter out, Change change) {
@@ -61,7 +64,7 @@ public final class ConfigurationCodec {
             }
         } else if (change instanceof Change.Leave leave) {
             out.u8(LEAVE);
-            out.list(leave.groups(), BytesWriter::string);
+            out.writeList(leave.groups(), BytesWriter::string);
         } else if (change instanceof Change.Move move) {
             out.u8(MOVE);
             out.varint(move.shardId());
@@ -98,21 +101,22 @@ public final class ConfigurationCodec {
         int kind = in.u8();
         return switch (kind) {
             case JOIN ->
-                new Change.Join(in.list(3, each -> new Change.NewGroup(each.string(), readIds(each), each.id())));
-            case LEAVE -> new Change.Leave(in.list(1, BytesReader::string));
-            case MOVE -> new Change.Move(in.id(), in.string());
-            case PLACE -> new Change.Place(in.list(2, each -> new Change.Placed(each.string(), readIds(each))));
+                new Change.Join(
+                        in.readList(3, each -> new Change.NewGroup(each.string(), readIds(each), each.varintAsInt())));
+            case LEAVE -> new Change.Leave(in.readList(1, BytesReader::string));
+            case MOVE -> new Change.Move(in.varintAsInt(), in.string());
+            case PLACE -> new Change.Place(in.readList(2, each -> new Change.Placed(each.string(), readIds(each))));
             case SPREAD -> new Change.Spread(readIds(in));
             case ADD_NODE -> new Change.AddNode(in.string(), in.string(), in.varint(65535));
-            case REMOVE_NODE -> new Change.RemoveNode(in.id());
+            case REMOVE_NODE -> new Change.RemoveNode(in.varintAsInt());
             default -> throw new ProtocolException("unknown kind of change: " + kind);
         };
     }
 
-    static int readShardCount(BytesReader in, int leastBytesEach) throws ProtocolException {
-        int shards = in.count(leastBytesEach);
-        if (shards < 1 || shards > Limits.SHARDS_MAX) {
-            throw new ProtocolException(shards + " shards; allowed are 1 to " + Limits.SHARDS_MAX);
+    static int readShardCount(BytesReader in, int minBytesPerShard) throws ProtocolException {
+        int shards = in.count(minBytesPerShard);
+        if (shards < 1 || shards > Limits.MAX_SHARDS) {
+            throw new ProtocolException(shards + " shards; allowed are 1 to " + Limits.MAX_SHARDS);
         }
         return shards;
     }
@@ -128,7 +132,7 @@ public final class ConfigurationCodec {
         int count = in.count(1);
         List<Integer> ids = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
-            ids.add(in.id());
+            ids.add(in.varintAsInt());
         }
         return ids;
     }

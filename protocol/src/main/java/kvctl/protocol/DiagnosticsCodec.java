@@ -7,19 +7,19 @@ package kvctl.protocol;
 final class DiagnosticsCodec {
     private DiagnosticsCodec() {}
 
-    static void write(BytesWriter out, NodeSight sight) {
-        out.varint(sight.nodeId());
-        out.varint(sight.nowMs());
-        out.list(sight.replicas(), DiagnosticsCodec::writeReplica);
-        out.list(sight.events(), DiagnosticsCodec::writeEvent);
+    static void write(BytesWriter out, NodeSight diagnostics) {
+        out.varint(diagnostics.nodeId());
+        out.varint(diagnostics.nowMs());
+        out.writeList(diagnostics.replicas(), DiagnosticsCodec::writeReplica);
+        out.writeList(diagnostics.events(), DiagnosticsCodec::writeEvent);
     }
 
     static NodeSight read(BytesReader in) throws ProtocolException {
         return new NodeSight(
-                in.id(),
+                in.varintAsInt(),
                 in.varint(),
-                in.list(15, DiagnosticsCodec::readReplica),
-                in.list(8, DiagnosticsCodec::readEvent));
+                in.readList(15, DiagnosticsCodec::readReplica),
+                in.readList(8, DiagnosticsCodec::readEvent));
     }
 
     private static void writeReplica(BytesWriter out, NodeSight.Replica replica) {
@@ -35,9 +35,9 @@ final class DiagnosticsCodec {
         out.varint(replica.firstIndex());
         out.varint(replica.lastIndex());
         out.varint(replica.stretches().size());
-        for (NodeSight.Stretch stretch : replica.stretches()) {
-            out.varint(stretch.firstIndex());
-            out.varint(stretch.term());
+        for (NodeSight.Stretch termRange : replica.stretches()) {
+            out.varint(termRange.firstIndex());
+            out.varint(termRange.term());
         }
         out.varint(replica.reads());
         out.varint(replica.writes());
@@ -52,21 +52,22 @@ final class DiagnosticsCodec {
 
     private static NodeSight.Replica readReplica(BytesReader in) throws ProtocolException {
         return new NodeSight.Replica(
-                in.id(),
+                in.varintAsInt(),
                 in.string(),
                 in.varint(),
-                in.id(),
-                in.id(),
+                in.varintAsInt(),
+                in.varintAsInt(),
                 in.varint(),
                 in.varint(),
                 in.varint(),
                 in.varint(),
                 in.varint(),
                 in.varint(),
-                in.list(2, each -> new NodeSight.Stretch(each.varint(), each.varint())),
+                in.readList(2, each -> new NodeSight.Stretch(each.varint(), each.varint())),
                 in.varint(),
                 in.varint(),
-                in.list(4, each -> new NodeSight.Peer(each.id(), each.varint(), each.varint(), each.bool())));
+                in.readList(
+                        4, each -> new NodeSight.Peer(each.varintAsInt(), each.varint(), each.varint(), each.bool())));
     }
 
     private static void writeEvent(BytesWriter out, NodeSight.Event event) {
@@ -82,37 +83,44 @@ final class DiagnosticsCodec {
 
     private static NodeSight.Event readEvent(BytesReader in) throws ProtocolException {
         return new NodeSight.Event(
-                in.varint(), in.varint(), in.string(), in.id(), in.varint(), in.id(), in.varint(), in.string());
+                in.varint(),
+                in.varint(),
+                in.string(),
+                in.varintAsInt(),
+                in.varint(),
+                in.varintAsInt(),
+                in.varint(),
+                in.string());
     }
 
-    static void writeEntryText(BytesWriter out, EntryText entry) {
+    static void writeEntrySummary(BytesWriter out, EntryText entry) {
         out.varint(entry.groupId());
         out.varint(entry.index());
         out.varint(entry.term());
         out.string(entry.text());
     }
 
-    static EntryText readEntryText(BytesReader in) throws ProtocolException {
-        return new EntryText(in.id(), in.varint(), in.varint(), in.string());
+    static EntryText readEntrySummary(BytesReader in) throws ProtocolException {
+        return new EntryText(in.varintAsInt(), in.varint(), in.varint(), in.string());
     }
 
-    static void write(BytesWriter out, Way way) {
-        out.varint(way.groupId());
-        out.varint(way.index());
-        out.varint(way.term());
-        out.varint(way.steps().size());
-        for (Way.Step step : way.steps()) {
+    static void write(BytesWriter out, Way trace) {
+        out.varint(trace.groupId());
+        out.varint(trace.index());
+        out.varint(trace.term());
+        out.varint(trace.steps().size());
+        for (Way.Step step : trace.steps()) {
             out.string(step.kind());
             out.varint(step.nodeId());
             out.varint(step.atUs());
         }
     }
 
-    static Way readWay(BytesReader in) throws ProtocolException {
+    static Way readTrace(BytesReader in) throws ProtocolException {
         return new Way(
-                in.id(),
+                in.varintAsInt(),
                 in.varint(),
                 in.varint(),
-                in.list(3, each -> new Way.Step(each.string(), each.id(), each.varint())));
+                in.readList(3, each -> new Way.Step(each.string(), each.varintAsInt(), each.varint())));
     }
 }

@@ -10,9 +10,9 @@ import java.util.regex.Pattern;
  * {@code 3min}, {@code 1h}, {@code 7d}.
  */
 public final class DurationText {
-    private static final Pattern DURATION =
+    private static final Pattern DURATION_PATTERN =
             Pattern.compile("(\\d{1,9}(?:\\.\\d{0,9})?|\\.\\d{1,9})\\s*(ms|s|m|min|h|d)", Pattern.CASE_INSENSITIVE);
-    private static final List<String> UNITS = List.of("h", "m", "s");
+    private static final List<String> OUTPUT_UNITS = List.of("h", "m", "s");
 
     private DurationText() {}
 
@@ -21,30 +21,30 @@ public final class DurationText {
      * without a unit.
      */
     public static long parseMs(String text) {
-        Matcher found = DURATION.matcher(text);
-        return found.matches()
-                ? Math.round(Double.parseDouble(found.group(1))
-                        * unitMs(found.group(2).toLowerCase(Locale.ROOT)))
+        Matcher matcher = DURATION_PATTERN.matcher(text);
+        return matcher.matches()
+                ? Math.round(Double.parseDouble(matcher.group(1))
+                        * millisPerUnit(matcher.group(2).toLowerCase(Locale.ROOT)))
                 : -1;
     }
 
     /** Parses a duration into milliseconds like {@link #parseMs}, but interprets a number without a unit as seconds. */
-    public static long parseSecondsMs(String text) {
-        boolean bare = !text.isEmpty() && !Character.isLetter(text.charAt(text.length() - 1));
-        return parseMs(bare ? text + "s" : text);
+    public static long parseMsDefaultSeconds(String text) {
+        boolean lacksUnit = !text.isEmpty() && !Character.isLetter(text.charAt(text.length() - 1));
+        return parseMs(lacksUnit ? text + "s" : text);
     }
 
     /** Formats a duration in the largest single unit, up to hours, that represents it exactly. */
-    static String print(int ms) {
-        for (String unit : UNITS) {
-            if (ms != 0 && ms % unitMs(unit) == 0) {
-                return ms / unitMs(unit) + unit;
+    static String format(int ms) {
+        for (String unit : OUTPUT_UNITS) {
+            if (ms != 0 && ms % millisPerUnit(unit) == 0) {
+                return ms / millisPerUnit(unit) + unit;
             }
         }
         return ms + "ms";
     }
 
-    private static int unitMs(String unit) {
+    private static int millisPerUnit(String unit) {
         return switch (unit) {
             case "d" -> 86_400_000;
             case "h" -> 3_600_000;

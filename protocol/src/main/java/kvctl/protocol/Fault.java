@@ -65,7 +65,7 @@ public sealed interface Fault {
     record Drop(int from, int to, int chance) implements OfLink {
         public Drop {
             FaultText.checkLink(from, to);
-            FaultText.checkChance(chance);
+            FaultText.checkProbability(chance);
         }
     }
 
@@ -73,7 +73,7 @@ public sealed interface Fault {
     record Duplicate(int from, int to, int chance) implements OfLink {
         public Duplicate {
             FaultText.checkLink(from, to);
-            FaultText.checkChance(chance);
+            FaultText.checkProbability(chance);
         }
     }
 
@@ -84,7 +84,7 @@ public sealed interface Fault {
     record Reorder(int from, int to, int chance, int withinMs) implements OfLink {
         public Reorder {
             FaultText.checkLink(from, to);
-            FaultText.checkChance(chance);
+            FaultText.checkProbability(chance);
             FaultText.checkRange("A delay in ms", withinMs, 1, MS_MAX);
         }
     }
@@ -182,6 +182,6 @@ public sealed interface Fault {
 
     /** Formats this rule as text that {@link #parse} converts back into an equal rule. */
     default String text(IntFunction<String> names) {
-        return FaultText.print(this, names);
+        return FaultText.format(this, names);
     }
 }

@@ -20,20 +20,24 @@ final class FaultCodec {
 
     private FaultCodec() {}
 
-    static void writeInject(BytesWriter out, Request.InjectFault inject) {
+    static void writeInjectRequest(BytesWriter out, Request.InjectFault inject) {
         out.string(inject.id());
         out.string(inject.description());
-        out.list(inject.rules(), FaultCodec::write);
+        out.writeList(inject.rules(), FaultCodec::writeRule);
         out.varint(inject.forMs());
         out.u64(inject.seed());
     }
 
-    static Request.InjectFault readInject(BytesReader in) throws ProtocolException {
+    static Request.InjectFault readInjectRequest(BytesReader in) throws ProtocolException {
         return new Request.InjectFault(
-                in.string(), in.string(), in.list(2, Limits.FAULT_RULES_MAX, FaultCodec::read), in.varint(), in.u64());
+                in.string(),
+                in.string(),
+                in.readList(2, Limits.MAX_FAULT_RULES, FaultCodec::readRule),
+                in.varint(),
+                in.u64());
     }
 
-    static void writeReply(BytesWriter out, Response.FaultsReply reply) {
+    static void writeFaultsReply(BytesWriter out, Response.FaultsReply reply) {
         out.varint(reply.faults().size());
         for (FaultStatus fault : reply.faults()) {
             out.string(fault.id());
@@ -43,15 +47,15 @@ final class FaultCodec {
             out.varint(fault.leftMs());
             out.varint(fault.rules().size());
             for (FaultStatus.Rule rule : fault.rules()) {
-                write(out, rule.fault());
+                writeRule(out, rule.fault());
                 out.varint(rule.hits());
                 out.varint(rule.lost());
             }
         }
     }
 
-    static Response.FaultsReply readReply(BytesReader in) throws ProtocolException {
-        return new Response.FaultsReply(in.list(13, Limits.FAULTS_MAX, FaultCodec::readStatus));
+    static Response.FaultsReply readFaultsReply(BytesReader in) throws ProtocolException {
+        return new Response.FaultsReply(in.readList(13, Limits.MAX_ACTIVE_FAULTS, FaultCodec::readStatus));
     }
 
     private static FaultStatus readStatus(BytesReader in) throws ProtocolException {
@@ -61,13 +65,13 @@ final class FaultCodec {
                 in.u64(),
                 in.varint(),
                 in.varint(),
-                in.list(
+                in.readList(
                         4,
-                        Limits.FAULT_RULES_MAX,
-                        each -> new FaultStatus.Rule(read(each), each.varint(), each.varint())));
+                        Limits.MAX_FAULT_RULES,
+                        each -> new FaultStatus.Rule(readRule(each), each.varint(), each.varint())));
     }
 
-    static void writeProbes(BytesWriter out, Response.ProbesReply reply) {
+    static void writeProbesReply(BytesWriter out, Response.ProbesReply reply) {
         out.varint(reply.probes().size());
         for (Response.Probe probe : reply.probes()) {
             out.varint(probe.fromNodeId());
@@ -76,64 +80,67 @@ final class FaultCodec {
         }
     }
 
-    static Response.ProbesReply readProbes(BytesReader in) throws ProtocolException {
-        return new Response.ProbesReply(
-                in.list(3, Limits.PROBES_MAX, each -> new Response.Probe(each.id(), each.varint(), each.varint())));
+    static Response.ProbesReply readProbesReply(BytesReader in) throws ProtocolException {
+        return new Response.ProbesReply(in.readList(
+                3,
+                Limits.MAX_RETAINED_PROBES,
+                each -> new Response.Probe(each.varintAsInt(), each.varint(), each.varint())));
     }
 
-    private static void write(BytesWriter out, Fault fault) {
+    private static void writeRule(BytesWriter out, Fault fault) {
         if (fault instanceof Fault.Cut cut) {
-            numbers(out, CUT, cut.from(), cut.to());
+            writeKindAndFields(out, CUT, cut.from(), cut.to());
         } else if (fault instanceof Fault.Delay delay) {
-            numbers(out, DELAY, delay.from(), delay.to(), delay.delayMs(), delay.jitterMs());
+            writeKindAndFields(out, DELAY, delay.from(), delay.to(), delay.delayMs(), delay.jitterMs());
         } else if (fault instanceof Fault.Drop drop) {
-            numbers(out, DROP, drop.from(), drop.to(), drop.chance());
+            writeKindAndFields(out, DROP, drop.from(), drop.to(), drop.chance());
         } else if (fault instanceof Fault.Duplicate duplicate) {
-            numbers(out, DUPLICATE, duplicate.from(), duplicate.to(), duplicate.chance());
+            writeKindAndFields(out, DUPLICATE, duplicate.from(), duplicate.to(), duplicate.chance());
         } else if (fault instanceof Fault.Reorder reorder) {
-            numbers(out, REORDER, reorder.from(), reorder.to(), reorder.chance(), reorder.withinMs());
+            writeKindAndFields(out, REORDER, reorder.from(), reorder.to(), reorder.chance(), reorder.withinMs());
         } else if (fault instanceof Fault.Clog clog) {
-            numbers(out, CLOG, clog.from(), clog.to());
+            writeKindAndFields(out, CLOG, clog.from(), clog.to());
         } else if (fault instanceof Fault.Throttle throttle) {
-            numbers(out, THROTTLE, throttle.from(), throttle.to(), throttle.bytesPerS());
+            writeKindAndFields(out, THROTTLE, throttle.from(), throttle.to(), throttle.bytesPerS());
         } else if (fault instanceof Fault.SlowDisk slow) {
-            numbers(out, SLOW_DISK, slow.node(), slow.syncMs());
+            writeKindAndFields(out, SLOW_DISK, slow.node(), slow.syncMs());
         } else if (fault instanceof Fault.FullDisk full) {
-            numbers(out, FULL_DISK, full.node());
+            writeKindAndFields(out, FULL_DISK, full.node());
         } else if (fault instanceof Fault.FailingDisk failing) {
-            numbers(out, FAILING_DISK, failing.node());
+            writeKindAndFields(out, FAILING_DISK, failing.node());
         } else if (fault instanceof Fault.ClockJump jump) {
-            numbers(out, CLOCK_JUMP, jump.node(), jump.offsetMs() + Fault.MS_MAX);
+            writeKindAndFields(out, CLOCK_JUMP, jump.node(), jump.offsetMs() + Fault.MS_MAX);
         } else if (fault instanceof Fault.ClockRate rate) {
-            numbers(out, CLOCK_RATE, rate.node(), rate.permille());
+            writeKindAndFields(out, CLOCK_RATE, rate.node(), rate.permille());
         } else {
             throw new IllegalArgumentException("no codec for " + fault);
         }
     }
 
-    private static void numbers(BytesWriter out, int kind, int... values) {
+    private static void writeKindAndFields(BytesWriter out, int kind, int... values) {
         out.u8(kind);
         for (int value : values) {
             out.varint(value);
         }
     }
 
-    private static Fault read(BytesReader in) throws ProtocolException {
+    private static Fault readRule(BytesReader in) throws ProtocolException {
         int kind = in.u8();
         try {
             return switch (kind) {
-                case CUT -> new Fault.Cut(in.id(), in.id());
-                case DELAY -> new Fault.Delay(in.id(), in.id(), in.id(), in.id());
-                case DROP -> new Fault.Drop(in.id(), in.id(), in.id());
-                case DUPLICATE -> new Fault.Duplicate(in.id(), in.id(), in.id());
-                case REORDER -> new Fault.Reorder(in.id(), in.id(), in.id(), in.id());
-                case CLOG -> new Fault.Clog(in.id(), in.id());
-                case THROTTLE -> new Fault.Throttle(in.id(), in.id(), in.id());
-                case SLOW_DISK -> new Fault.SlowDisk(in.id(), in.id());
-                case FULL_DISK -> new Fault.FullDisk(in.id());
-                case FAILING_DISK -> new Fault.FailingDisk(in.id());
-                case CLOCK_JUMP -> new Fault.ClockJump(in.id(), in.varint(2 * Fault.MS_MAX) - Fault.MS_MAX);
-                case CLOCK_RATE -> new Fault.ClockRate(in.id(), in.id());
+                case CUT -> new Fault.Cut(in.varintAsInt(), in.varintAsInt());
+                case DELAY -> new Fault.Delay(in.varintAsInt(), in.varintAsInt(), in.varintAsInt(), in.varintAsInt());
+                case DROP -> new Fault.Drop(in.varintAsInt(), in.varintAsInt(), in.varintAsInt());
+                case DUPLICATE -> new Fault.Duplicate(in.varintAsInt(), in.varintAsInt(), in.varintAsInt());
+                case REORDER ->
+                    new Fault.Reorder(in.varintAsInt(), in.varintAsInt(), in.varintAsInt(), in.varintAsInt());
+                case CLOG -> new Fault.Clog(in.varintAsInt(), in.varintAsInt());
+                case THROTTLE -> new Fault.Throttle(in.varintAsInt(), in.varintAsInt(), in.varintAsInt());
+                case SLOW_DISK -> new Fault.SlowDisk(in.varintAsInt(), in.varintAsInt());
+                case FULL_DISK -> new Fault.FullDisk(in.varintAsInt());
+                case FAILING_DISK -> new Fault.FailingDisk(in.varintAsInt());
+                case CLOCK_JUMP -> new Fault.ClockJump(in.varintAsInt(), in.varint(2 * Fault.MS_MAX) - Fault.MS_MAX);
+                case CLOCK_RATE -> new Fault.ClockRate(in.varintAsInt(), in.varintAsInt());
                 default -> throw new ProtocolException("unknown kind of fault: " + kind);
             };
         } catch (IllegalArgumentException e) {

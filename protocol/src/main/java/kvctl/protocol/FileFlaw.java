@@ -18,7 +18,7 @@ import java.util.stream.Stream;
  * @param user the user who runs the process that performed the check
  */
 public record FileFlaw(boolean isOpen, String path, String owner, String user) {
-    private static final int FILES_MOST = 10_000;
+    private static final int MAX_FILES_PER_DIRECTORY = 10_000;
 
     /**
      * Returns the permission problems of a data directory, at most one of each kind, or an empty list if the directory
@@ -26,7 +26,7 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
      */
     public static List<FileFlaw> ofData(Path directory) {
         List<FileFlaw> flaws = new ArrayList<>();
-        unusable(directory).ifPresent(path -> flaws.add(of(false, path)));
+        findInaccessiblePath(directory).ifPresent(path -> flaws.add(create(false, path)));
         flaws.addAll(ofSecret(directory));
         return flaws;
     }
@@ -39,24 +39,24 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
         try {
             Path real = secret.toRealPath();
             boolean isOpen = Files.getPosixFilePermissions(real).contains(PosixFilePermission.OTHERS_READ);
-            for (Path above = real.getParent(); isOpen && above != null; above = above.getParent()) {
-                isOpen = Files.getPosixFilePermissions(above).contains(PosixFilePermission.OTHERS_EXECUTE);
+            for (Path ancestor = real.getParent(); isOpen && ancestor != null; ancestor = ancestor.getParent()) {
+                isOpen = Files.getPosixFilePermissions(ancestor).contains(PosixFilePermission.OTHERS_EXECUTE);
             }
-            return isOpen ? List.of(of(true, real)) : List.of();
+            return isOpen ? List.of(create(true, real)) : List.of();
         } catch (IOException | UnsupportedOperationException e) {
             return List.of(); // The file does not exist, or the file system has no POSIX permissions.
         }
     }
 
-    private static Optional<Path> unusable(Path top) {
-        if (!isUsable(top)) {
-            return Optional.of(top);
+    private static Optional<Path> findInaccessiblePath(Path root) {
+        if (!isAccessible(root)) {
+            return Optional.of(root);
         }
-        try (Stream<Path> inside = Files.list(top)) {
+        try (Stream<Path> children = Files.list(root)) {
             // The root of a file system contains lost+found, which is owned by root.
-            return inside.limit(FILES_MOST)
+            return children.limit(MAX_FILES_PER_DIRECTORY)
                     .filter(path -> !path.endsWith("lost+found") && !Files.isSymbolicLink(path))
-                    .flatMap(path -> unusable(path).stream())
+                    .flatMap(path -> findInaccessiblePath(path).stream())
                     .findFirst();
         } catch (IOException | UncheckedIOException e) {
             return Optional.empty(); // The path is not a directory, or has just been deleted.
@@ -67,12 +67,12 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
      * Returns whether this process can read and write the path. Read-only table files and missing files also pass,
      * because the storage engine removes write permission from finished tables and may delete files at any time.
      */
-    private static boolean isUsable(Path path) {
+    private static boolean isAccessible(Path path) {
         boolean isWritable = Files.isWritable(path) || path.toString().endsWith(".xd");
         return Files.isReadable(path) && isWritable || Files.notExists(path);
     }
 
-    private static FileFlaw of(boolean isOpen, Path path) {
+    private static FileFlaw create(boolean isOpen, Path path) {
         String owner;
         try {
             owner = Files.getOwner(path).getName();

@@ -22,8 +22,8 @@ import javax.net.ssl.SSLException;
  */
 public final class FrameDecoder extends LengthFieldBasedFrameDecoder {
     private final long helloTimeoutMs;
-    private int maxBytes = Limits.HELLO_FRAME_MAX_BYTES;
-    private boolean broken;
+    private int maxFrameBytes = Limits.MAX_HELLO_FRAME_BYTES;
+    private boolean failed;
     private ScheduledFuture<?> helloTimer;
 
     /**
@@ -33,26 +33,26 @@ public final class FrameDecoder extends LengthFieldBasedFrameDecoder {
      */
     public FrameDecoder(long helloTimeoutMs) {
         // The superclass's frame limit is fixed, so the current limit is checked in getUnadjustedFrameLength.
-        super(Limits.FRAME_MAX_BYTES + Frames.HEADER_BYTES, 0, 4, 4, 0);
+        super(Limits.MAX_FRAME_BYTES + Frames.HEADER_BYTES, 0, 4, 4, 0);
         this.helloTimeoutMs = helloTimeoutMs;
     }
 
     /** Marks the hello as accepted, which raises the frame limit to 16 MiB and cancels the handshake timeout. */
-    public void helloDone() {
-        maxBytes = Limits.FRAME_MAX_BYTES;
-        stopTimer();
+    public void completeHandshake() {
+        maxFrameBytes = Limits.MAX_FRAME_BYTES;
+        cancelHelloTimer();
     }
 
     /**
      * Returns whether a frame has been received only partially, so that the caller can apply a read timeout to the
      * rest.
      */
-    public boolean midFrame() {
-        return unfinishedBytes() > 0;
+    public boolean hasPartialFrame() {
+        return bufferedBytes() > 0;
     }
 
     /** Returns the number of bytes that are buffered until the rest of their frame arrives. */
-    public int unfinishedBytes() {
+    public int bufferedBytes() {
         return actualReadableBytes();
     }
 
@@ -60,7 +60,7 @@ public final class FrameDecoder extends LengthFieldBasedFrameDecoder {
      * Sends a failure frame with the reason and closes the connection. Handlers later in the pipeline also use this
      * when they detect invalid input.
      */
-    public static void refuse(Channel channel, String reason) {
+    public static void sendFailureAndClose(Channel channel, String reason) {
         channel.writeAndFlush(new Frame.Failure(reason)).addListener(ChannelFutureListener.CLOSE);
     }
 
@@ -68,32 +68,32 @@ public final class FrameDecoder extends LengthFieldBasedFrameDecoder {
     public void handlerAdded(ChannelHandlerContext ctx) throws Exception {
         super.handlerAdded(ctx);
         if (ctx.channel().isActive()) {
-            startTimer(ctx);
+            startHelloTimer(ctx);
         }
     }
 
     @Override
     public void channelActive(ChannelHandlerContext ctx) throws Exception {
-        startTimer(ctx);
+        startHelloTimer(ctx);
         super.channelActive(ctx);
     }
 
     @Override
     public void channelInactive(ChannelHandlerContext ctx) throws Exception {
-        stopTimer();
+        cancelHelloTimer();
         super.channelInactive(ctx);
     }
 
     @Override
     protected void handlerRemoved0(ChannelHandlerContext ctx) throws Exception {
-        stopTimer();
+        cancelHelloTimer();
         super.handlerRemoved0(ctx);
     }
 
     @Override
     protected long getUnadjustedFrameLength(ByteBuf in, int offset, int length, ByteOrder order) {
         try {
-            return Frames.checkLength(in.getInt(offset), maxBytes);
+            return Frames.checkLength(in.getInt(offset), maxFrameBytes);
         } catch (ProtocolException e) {
             throw new DecoderException(e.getMessage(), e);
         }
@@ -101,20 +101,20 @@ public final class FrameDecoder extends LengthFieldBasedFrameDecoder {
 
     @Override
     protected Object decode(ChannelHandlerContext ctx, ByteBuf in) throws Exception {
-        if (broken) {
+        if (failed) {
             in.skipBytes(in.readableBytes());
             return null;
         }
-        ByteBuf whole = (ByteBuf) super.decode(ctx, in);
-        if (whole == null) {
+        ByteBuf frame = (ByteBuf) super.decode(ctx, in);
+        if (frame == null) {
             return null;
         }
         try {
-            byte[] bytes = new byte[whole.readableBytes()];
-            whole.readBytes(bytes);
+            byte[] bytes = new byte[frame.readableBytes()];
+            frame.readBytes(bytes);
             return Frames.read(bytes, Frames.HEADER_BYTES, bytes.length - Frames.HEADER_BYTES);
         } finally {
-            whole.release();
+            frame.release();
         }
     }
 
@@ -124,26 +124,27 @@ public final class FrameDecoder extends LengthFieldBasedFrameDecoder {
             super.exceptionCaught(ctx, cause);
             return;
         }
-        if (!broken) {
-            broken = true;
-            stopTimer();
-            boolean known = cause.getCause() instanceof ProtocolException;
-            refuse(ctx.channel(), known ? cause.getCause().getMessage() : "unreadable frame");
+        if (!failed) {
+            failed = true;
+            cancelHelloTimer();
+            boolean isProtocolError = cause.getCause() instanceof ProtocolException;
+            sendFailureAndClose(
+                    ctx.channel(), isProtocolError ? cause.getCause().getMessage() : "unreadable frame");
         }
     }
 
-    private void startTimer(ChannelHandlerContext ctx) {
-        if (helloTimer == null && maxBytes == Limits.HELLO_FRAME_MAX_BYTES) {
-            helloTimer = ctx.executor().schedule(() -> lateHello(ctx), helloTimeoutMs, TimeUnit.MILLISECONDS);
+    private void startHelloTimer(ChannelHandlerContext ctx) {
+        if (helloTimer == null && maxFrameBytes == Limits.MAX_HELLO_FRAME_BYTES) {
+            helloTimer = ctx.executor().schedule(() -> onHelloTimeout(ctx), helloTimeoutMs, TimeUnit.MILLISECONDS);
         }
     }
 
-    private void lateHello(ChannelHandlerContext ctx) {
-        broken = true;
-        refuse(ctx.channel(), "no hello within " + helloTimeoutMs + " ms");
+    private void onHelloTimeout(ChannelHandlerContext ctx) {
+        failed = true;
+        sendFailureAndClose(ctx.channel(), "no hello within " + helloTimeoutMs + " ms");
     }
 
-    private void stopTimer() {
+    private void cancelHelloTimer() {
         if (helloTimer != null) {
             helloTimer.cancel(false);
         }

@@ -13,7 +13,7 @@ import io.netty.handler.codec.EncoderException;
  * unchanged. Each channel needs its own instance.
  */
 public final class FrameEncoder extends ChannelOutboundHandlerAdapter {
-    private static final int SCRATCH_BYTES = 16 << 10;
+    private static final int MAX_RETAINED_SCRATCH_BYTES = 16 << 10;
 
     private BytesWriter scratch = new BytesWriter();
 
@@ -37,7 +37,7 @@ public final class FrameEncoder extends ChannelOutboundHandlerAdapter {
         }
         ByteBuf bytes = ctx.alloc().buffer(scratch.size());
         bytes.writeBytes(scratch.array(), 0, scratch.size());
-        if (scratch.array().length > SCRATCH_BYTES) {
+        if (scratch.array().length > MAX_RETAINED_SCRATCH_BYTES) {
             scratch = new BytesWriter();
         }
         return bytes;

@@ -16,19 +16,19 @@ public final class Frames {
     /** The size of the frame header, which consists of the body length and the checksum. */
     public static final int HEADER_BYTES = 8;
 
-    public static final int HELLO = 1;
-    public static final int HELLO_REPLY = 2;
-    public static final int ASK = 3;
-    public static final int ANSWER = 4;
-    public static final int PEER = 5;
-    public static final int FAILURE = 6;
+    public static final int KIND_HELLO = 1;
+    public static final int KIND_HELLO_REPLY = 2;
+    public static final int KIND_REQUEST = 3;
+    public static final int KIND_RESPONSE = 4;
+    public static final int KIND_PEER = 5;
+    public static final int KIND_FAILURE = 6;
 
     /**
      * Marks a length field that has a check value. Such a field consists of this bit, six check bits, and the length.
      */
-    private static final int SEALED = 1 << 31;
+    private static final int LENGTH_CHECK_FLAG = 1 << 31;
 
-    private static final int CHECK_SHIFT = 25;
+    private static final int LENGTH_CHECK_SHIFT = 25;
 
     /** The magic number that follows the frame type in every hello: the ASCII letters "kvct". */
     private static final int MAGIC = 0x6b766374;
@@ -39,7 +39,7 @@ public final class Frames {
      * Starts a frame in {@code out} and returns its offset. The caller writes the body next, and then passes the offset
      * to {@link #finishFrame}.
      */
-    public static int begin(BytesWriter out, int kind) {
+    public static int startFrame(BytesWriter out, int kind) {
         int start = out.size();
         out.u64(0);
         out.u8(kind);
@@ -52,14 +52,14 @@ public final class Frames {
      * @throws IllegalArgumentException if the body exceeds the size limit; the writer is then reset to its state before
      *     {@link #startFrame}
      */
-    public static void end(BytesWriter out, int start) {
+    public static void finishFrame(BytesWriter out, int start) {
         int length = out.size() - start - HEADER_BYTES;
-        if (length > Limits.FRAME_MAX_BYTES) {
+        if (length > Limits.MAX_FRAME_BYTES) {
             out.truncate(start);
-            throw new IllegalArgumentException(tooLong(length, Limits.FRAME_MAX_BYTES));
+            throw new IllegalArgumentException(invalidLengthMessage(length, Limits.MAX_FRAME_BYTES));
         }
         out.setU32(start, length);
-        out.setU32(start + 4, crc(out.array(), start + HEADER_BYTES, length));
+        out.setU32(start + 4, crc32c(out.array(), start + HEADER_BYTES, length));
     }
 
     /**
@@ -68,11 +68,11 @@ public final class Frames {
      * stall the connection until megabytes more have arrived. The receiver must support protocol version
      * {@link Hello#SEALS} or later.
      */
-    public static void seal(BytesWriter frames) {
-        for (int at = 0; at < frames.size(); ) {
-            int length = ByteBuffer.wrap(frames.array()).getInt(at);
-            frames.setU32(at, sealed(length));
-            at += HEADER_BYTES + length;
+    public static void addLengthChecks(BytesWriter frames) {
+        for (int offset = 0; offset < frames.size(); ) {
+            int length = ByteBuffer.wrap(frames.array()).getInt(offset);
+            frames.setU32(offset, withLengthCheck(length));
+            offset += HEADER_BYTES + length;
         }
     }
 
@@ -80,39 +80,39 @@ public final class Frames {
      * Returns the length field with a check value modulo 61. No power of two is a multiple of 61, so a single flipped
      * bit is always detected.
      */
-    private static int sealed(int length) {
-        return SEALED | (length % 61 + 1) << CHECK_SHIFT | length;
+    private static int withLengthCheck(int length) {
+        return LENGTH_CHECK_FLAG | (length % 61 + 1) << LENGTH_CHECK_SHIFT | length;
     }
 
     /** Encodes a complete frame, including its header, and appends it to {@code out}. */
     public static void write(BytesWriter out, Frame frame) {
-        if (frame instanceof Frame.Ask ask) {
-            int start = begin(out, ASK);
-            out.varint(ask.correlationId());
-            out.varint(ask.timeLeftMs());
-            RequestCodec.write(out, ask.request());
-            end(out, start);
-        } else if (frame instanceof Frame.Answer answer) {
-            int start = begin(out, ANSWER);
-            out.varint(answer.correlationId());
-            ResponseCodec.write(out, answer.response());
-            end(out, start);
+        if (frame instanceof Frame.Ask requestFrame) {
+            int start = startFrame(out, KIND_REQUEST);
+            out.varint(requestFrame.correlationId());
+            out.varint(requestFrame.timeLeftMs());
+            RequestCodec.write(out, requestFrame.request());
+            finishFrame(out, start);
+        } else if (frame instanceof Frame.Answer responseFrame) {
+            int start = startFrame(out, KIND_RESPONSE);
+            out.varint(responseFrame.correlationId());
+            ResponseCodec.write(out, responseFrame.response());
+            finishFrame(out, start);
         } else if (frame instanceof Frame.Peer peer) {
-            int start = begin(out, PEER);
-            peer.body().copyTo(out);
-            end(out, start);
+            int start = startFrame(out, KIND_PEER);
+            peer.body().copyRemainingTo(out);
+            finishFrame(out, start);
         } else if (frame instanceof Frame.Failure failure) {
-            int start = begin(out, FAILURE);
+            int start = startFrame(out, KIND_FAILURE);
             out.string(failure.message());
-            end(out, start);
+            finishFrame(out, start);
         } else if (frame instanceof Hello hello) {
-            int start = begin(out, HELLO);
+            int start = startFrame(out, KIND_HELLO);
             writeHello(out, hello);
-            end(out, start);
+            finishFrame(out, start);
         } else {
-            int start = begin(out, HELLO_REPLY);
-            writeReply(out, (HelloReply) frame);
-            end(out, start);
+            int start = startFrame(out, KIND_HELLO_REPLY);
+            writeHelloReply(out, (HelloReply) frame);
+            finishFrame(out, start);
         }
     }
 
@@ -120,8 +120,8 @@ public final class Frames {
      * Reads the body length from the frame header at {@code offset} and checks that it does not exceed
      * {@code maxBytes}.
      */
-    public static int bodyLength(byte[] bytes, int at, int maxBytes) throws ProtocolException {
-        return checkLength(new BytesReader(bytes, at, at + 4).u32(), maxBytes);
+    public static int readBodyLength(byte[] bytes, int offset, int maxBytes) throws ProtocolException {
+        return checkLength(new BytesReader(bytes, offset, offset + 4).u32(), maxBytes);
     }
 
     /**
@@ -130,18 +130,18 @@ public final class Frames {
      * @param lengthField the raw field, with or without a check value; older nodes, clients and hello frames omit the
      *     check
      */
-    static int checkLength(int announced, int maxBytes) throws ProtocolException {
-        int length = announced < 0 ? announced & (1 << CHECK_SHIFT) - 1 : announced;
-        if (announced < 0 && announced != sealed(length)) {
+    static int checkLength(int lengthField, int maxBytes) throws ProtocolException {
+        int length = lengthField < 0 ? lengthField & (1 << LENGTH_CHECK_SHIFT) - 1 : lengthField;
+        if (lengthField < 0 && lengthField != withLengthCheck(length)) {
             throw new ProtocolException("the length of a frame is damaged");
         }
         if (length < 1 || length > maxBytes) {
-            throw new ProtocolException(tooLong(Integer.toUnsignedLong(length), maxBytes));
+            throw new ProtocolException(invalidLengthMessage(Integer.toUnsignedLong(length), maxBytes));
         }
         return length;
     }
 
-    private static String tooLong(long length, int maxBytes) {
+    private static String invalidLengthMessage(long length, int maxBytes) {
         return "frame of " + length + " bytes; allowed are 1 to " + maxBytes;
     }
 
@@ -149,27 +149,27 @@ public final class Frames {
      * Verifies the checksum of the frame body at {@code offset} and decodes it. The frame header must immediately
      * precede the body in the array.
      */
-    public static Frame read(byte[] bytes, int at, int length) throws ProtocolException {
-        int expected = new BytesReader(bytes, at - 4, at).u32();
-        if (crc(bytes, at, length) != expected) {
+    public static Frame read(byte[] bytes, int offset, int length) throws ProtocolException {
+        int expected = new BytesReader(bytes, offset - 4, offset).u32();
+        if (crc32c(bytes, offset, length) != expected) {
             throw new ProtocolException("frame of " + length + " bytes has a wrong checksum");
         }
-        return readBody(new BytesReader(bytes, at, at + length));
+        return readBody(new BytesReader(bytes, offset, offset + length));
     }
 
     private static Frame readBody(BytesReader in) throws ProtocolException {
         int kind = in.u8();
-        if (kind == PEER) {
+        if (kind == KIND_PEER) {
             return new Frame.Peer(in);
         }
-        if (kind == HELLO) {
+        if (kind == KIND_HELLO) {
             return readHello(in);
         }
         Frame frame = switch (kind) {
-            case HELLO_REPLY -> readReply(in);
-            case ASK -> new Frame.Ask(in.varint(), in.varint(), RequestCodec.read(in));
-            case ANSWER -> new Frame.Answer(in.varint(), ResponseCodec.read(in));
-            case FAILURE -> new Frame.Failure(in.string());
+            case KIND_HELLO_REPLY -> readHelloReply(in);
+            case KIND_REQUEST -> new Frame.Ask(in.varint(), in.varint(), RequestCodec.read(in));
+            case KIND_RESPONSE -> new Frame.Answer(in.varint(), ResponseCodec.read(in));
+            case KIND_FAILURE -> new Frame.Failure(in.string());
             default -> throw new ProtocolException("unknown kind of frame: " + kind);
         };
         in.end();
@@ -202,16 +202,16 @@ public final class Frames {
         return new Hello(
                 role,
                 in.string(),
-                in.id(),
+                in.varintAsInt(),
                 in.string(),
                 in.varint(),
-                in.id(),
-                in.id(),
-                in.remaining() > 0 ? in.id() : 0,
+                in.varintAsInt(),
+                in.varintAsInt(),
+                in.remaining() > 0 ? in.varintAsInt() : 0,
                 in.remaining() > 0 ? in.string() : "");
     }
 
-    private static void writeReply(BytesWriter out, HelloReply reply) {
+    private static void writeHelloReply(BytesWriter out, HelloReply reply) {
         if (reply instanceof HelloReply.Refused refused) {
             out.bool(false);
             out.u8(refused.code().ordinal());
@@ -231,16 +231,21 @@ public final class Frames {
         }
     }
 
-    private static HelloReply readReply(BytesReader in) throws ProtocolException {
+    private static HelloReply readHelloReply(BytesReader in) throws ProtocolException {
         if (!in.bool()) {
             HelloReply.Code[] codes = HelloReply.Code.values();
             return new HelloReply.Refused(codes[in.varint(codes.length - 1)], in.string());
         }
         return new HelloReply.Accepted(
-                in.id(), in.string(), in.id(), in.string(), in.varint(), in.bool() ? ShardMapCodec.read(in) : null);
+                in.varintAsInt(),
+                in.string(),
+                in.varintAsInt(),
+                in.string(),
+                in.varint(),
+                in.bool() ? ShardMapCodec.read(in) : null);
     }
 
-    private static int crc(byte[] bytes, int from, int length) {
+    private static int crc32c(byte[] bytes, int from, int length) {
         CRC32C crc = new CRC32C();
         crc.update(bytes, from, length);
         return (int) crc.getValue();

@@ -57,7 +57,7 @@ public record Hello(
     /**
      * The first protocol version in which nodes store fingerprints of writes and assign new versions to restored keys.
      */
-    public static final int UPGRADES_SHARDS = 6;
+    public static final int SHARD_UPGRADE_VERSION = 6;
 
     /** The oldest protocol version that this build still supports. */
     public static final int OLDEST_VERSION = 1;
@@ -98,8 +98,8 @@ public record Hello(
      * Returns a copy of this hello for a client that is co-located with the given node, for the purposes of fault
      * injection.
      */
-    public Hello placedAt(int place) {
-        return new Hello(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, place, token);
+    public Hello placedAt(int colocatedNodeId) {
+        return new Hello(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, colocatedNodeId, token);
     }
 
     /** Returns a copy of this hello with the given access token. An empty string means no token. */

@@ -6,79 +6,79 @@ package kvctl.protocol;
  */
 public final class Limits {
     /** The maximum length of a key. The minimum is one byte. */
-    public static final int KEY_MAX_BYTES = 1024;
+    public static final int MAX_KEY_BYTES = 1024;
 
     /** The maximum size of a value. The topology may set a lower limit. */
-    public static final int VALUE_MAX_BYTES = 4 << 20;
+    public static final int MAX_VALUE_BYTES = 4 << 20;
 
     /** The maximum size of a frame body, in either direction, until the handshake is complete. */
-    public static final int HELLO_FRAME_MAX_BYTES = 64 << 10;
+    public static final int MAX_HELLO_FRAME_BYTES = 64 << 10;
 
     /** The maximum size of a frame body after the handshake. */
-    public static final int FRAME_MAX_BYTES = 16 << 20;
+    public static final int MAX_FRAME_BYTES = 16 << 20;
 
     /** The maximum number of shards in a cluster. */
-    public static final int SHARDS_MAX = 4096;
+    public static final int MAX_SHARDS = 4096;
 
     /** The maximum number of rows in one page of a scan. */
-    public static final int PAGE_ROWS_MAX = 1000;
+    public static final int MAX_PAGE_ROWS = 1000;
 
     /**
      * The soft size limit of a scan page. A page ends with the row that takes the total size of its keys and values
      * past this limit.
      */
-    public static final int PAGE_BYTES = 1 << 20;
+    public static final int TARGET_PAGE_BYTES = 1 << 20;
 
     /** The maximum size of a transaction or of a batch of restored rows, which must fit into one Raft log entry. */
-    public static final int ENTRY_MAX_BYTES = VALUE_MAX_BYTES + PAGE_BYTES / 2;
+    public static final int MAX_ENTRY_BYTES = MAX_VALUE_BYTES + TARGET_PAGE_BYTES / 2;
 
     /** The maximum number of conditions in a transaction, and also the maximum number of writes. */
-    public static final int TXN_STEPS_MAX = 1024;
+    public static final int MAX_TXN_STEPS = 1024;
 
     /** The maximum total size of the values that one transaction reads and writes. */
-    public static final int TXN_TOUCHED_MAX_BYTES = 3 * VALUE_MAX_BYTES;
+    public static final int MAX_TXN_ACCESSED_BYTES = 3 * MAX_VALUE_BYTES;
 
     /**
      * The maximum TTL in milliseconds. It amounts to millions of years, yet adding it to a shard's current time cannot
      * overflow.
      */
-    public static final long TTL_MAX_MS = 1L << 60;
+    public static final long MAX_TTL_MS = 1L << 60;
 
     /** Highest version to which a restore may raise a shard. Later versions stay below 2^53, so they are exact in JavaScript. */
-    public static final long RESTORED_VERSION_MAX = 1L << 52;
+    public static final long MAX_RESTORED_VERSION = 1L << 52;
 
     /** The maximum number of writes that one client session may have in flight at a time (HAZARDS E3). */
-    public static final int SESSION_WINDOW = 1024;
+    public static final int MAX_SESSION_IN_FLIGHT = 1024;
 
     /** The maximum number of injected faults that can be active on one node. */
-    public static final int FAULTS_MAX = 64;
+    public static final int MAX_ACTIVE_FAULTS = 64;
 
     /** The maximum total number of rules of all active faults on one node. */
-    public static final int FAULT_RULES_MAX = 1024;
+    public static final int MAX_FAULT_RULES = 1024;
 
     /** The maximum length of a fault id, in characters. */
-    public static final int FAULT_ID_MAX = 64;
+    public static final int MAX_FAULT_ID_LENGTH = 64;
 
     /** The maximum length of a fault description, in characters. */
-    public static final int FAULT_TEXT_MAX = 256;
+    public static final int MAX_FAULT_DESCRIPTION_LENGTH = 256;
 
     /** The maximum number of received connectivity probes that a node retains. The oldest are discarded first. */
-    public static final int PROBES_MAX = 64;
+    public static final int MAX_RETAINED_PROBES = 64;
 
     /** The maximum number of events that a node retains for diagnostics requests. The oldest are discarded first. */
-    public static final int SIGHT_EVENTS_MAX = 256;
+    public static final int MAX_DIAGNOSTIC_EVENTS = 256;
 
     /**
      * The maximum number of term ranges (runs of log entries with the same term) that a node reports per log. Only the
      * newest are reported.
      */
-    public static final int SIGHT_STRETCHES_MAX = 40;
+    public static final int MAX_REPORTED_TERM_RANGES = 40;
 
     /**
      * The maximum number of entry summaries that a node returns per log in one response. Only the newest entries are
      * reported.
      */
-    public static final int ENTRY_TEXTS_MAX = 200;
+    public static final int MAX_ENTRY_SUMMARIES = 200;
 
     private Limits() {}
 
@@ -86,31 +86,32 @@ public final class Limits {
      * Validates the key and value of a write against the protocol limits. Returns the error as a sentence, or null if
      * both are valid.
      */
-    public static String problem(byte[] key, byte[] value) {
-        String problem = keyProblem(key);
-        return problem == null ? valueProblem(value.length) : problem;
+    public static String validateWrite(byte[] key, byte[] value) {
+        String error = validateKey(key);
+        return error == null ? validateValueSize(value.length) : error;
     }
 
     /** Validates the length of a key. Returns the error as a sentence, or null if the key is valid. */
-    public static String keyProblem(byte[] key) {
+    public static String validateKey(byte[] key) {
         if (key.length == 0) {
             return "A key cannot be empty.";
         }
-        return key.length <= KEY_MAX_BYTES ? null : "Key has " + key.length + " bytes; limit is " + KEY_MAX_BYTES + ".";
+        return key.length <= MAX_KEY_BYTES ? null : "Key has " + key.length + " bytes; limit is " + MAX_KEY_BYTES + ".";
     }
 
     /**
      * Validates a TTL in milliseconds, where 0 means no expiry. Returns the error as a sentence, or null if the TTL is
      * valid.
      */
-    public static String ttlProblem(long ttlMs) {
-        return ttlMs >= 0 && ttlMs <= TTL_MAX_MS ? null : "A key cannot live for " + ttlMs + " ms.";
+    public static String validateTtl(long ttlMs) {
+        return ttlMs >= 0 && ttlMs <= MAX_TTL_MS ? null : "A key cannot live for " + ttlMs + " ms.";
     }
 
     /** Validates the size of a value. Returns the error as a sentence, or null if the size is within the limit. */
-    public static String valueProblem(long bytes) {
-        return bytes <= VALUE_MAX_BYTES
+    public static String validateValueSize(long bytes) {
+        return bytes <= MAX_VALUE_BYTES
                 ? null
-                : "Value is " + SizeText.above(bytes) + "; limit is " + SizeText.of(VALUE_MAX_BYTES) + ".";
+                : "Value is " + SizeText.formatRoundedUp(bytes) + "; limit is " + SizeText.format(MAX_VALUE_BYTES)
+                        + ".";
     }
 }

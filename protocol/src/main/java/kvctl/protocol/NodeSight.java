@@ -66,8 +66,8 @@ public record NodeSight(int nodeId, long nowMs, List<Replica> replicas, List<Eve
          */
         public long termAt(long index) {
             long term = 0;
-            for (Stretch stretch : stretches) {
-                term = stretch.firstIndex() <= index ? stretch.term() : term;
+            for (Stretch range : stretches) {
+                term = range.firstIndex() <= index ? range.term() : term;
             }
             return index <= lastIndex ? term : 0;
         }

@@ -15,7 +15,7 @@ public enum Op {
     DELETE(4, 3, true, false),
     CAS(5, 4, true, true);
 
-    private static final Op[] ALL = values();
+    private static final Op[] VALUES = values();
 
     private final String word = name().toLowerCase(Locale.ROOT);
     private final int wireCode;
@@ -37,7 +37,7 @@ public enum Op {
 
     /** Returns the operation whose Raft log entries start with the given byte, or null if there is none. */
     public static Op ofLog(int code) {
-        for (Op op : ALL) {
+        for (Op op : VALUES) {
             if (op.logCode == code && code != 0) {
                 return op;
             }
@@ -51,8 +51,8 @@ public enum Op {
     }
 
     /** Returns the operation whose requests start with the given byte, or null if there is none. */
-    static Op ofWire(int code) {
-        for (Op op : ALL) {
+    static Op fromWireCode(int code) {
+        for (Op op : VALUES) {
             if (op.wireCode == code) {
                 return op;
             }

@@ -24,34 +24,34 @@ import java.util.Map;
  * @param inode the inode number of the socket
  */
 public record PortOwner(String address, long userId, String inode) {
-    private static final Path TABLE = Path.of("/proc/net/tcp");
-    private static final Path TABLE_6 = Path.of("/proc/net/tcp6");
-    private static final String LISTENING = "0A";
+    private static final Path TCP4_TABLE = Path.of("/proc/net/tcp");
+    private static final Path TCP6_TABLE = Path.of("/proc/net/tcp6");
+    private static final String STATE_LISTEN = "0A";
 
     /**
      * Matches loopback addresses in the kernel's hexadecimal notation: 127.0.0.0/8, its IPv4-mapped IPv6 form, and ::1.
      */
-    private static final String LOOPBACK = "(0{16}FFFF0000)?.{6}7F|0{24}01000000";
+    private static final String LOOPBACK_REGEX = "(0{16}FFFF0000)?.{6}7F|0{24}01000000";
 
     /**
      * The read buffer size for the socket tables. It is smaller than one line, because the kernel looks up as many
      * sockets as it takes to fill the buffer.
      */
-    private static final int PIECE_BYTES = 128;
+    private static final int READ_BUFFER_BYTES = 128;
 
     /**
      * Returns all sockets that listen on the port, on any address. Returns an empty list if the operating system does
      * not provide this information.
      */
-    public static List<PortOwner> listeners(int port) {
+    public static List<PortOwner> findListeners(int port) {
         List<PortOwner> all = new ArrayList<>();
         String suffix = String.format(Locale.ROOT, ":%04X", port);
-        for (Path table : List.of(TABLE, TABLE_6)) {
+        for (Path table : List.of(TCP4_TABLE, TCP6_TABLE)) {
             try {
                 for (String line : Files.readAllLines(table, StandardCharsets.US_ASCII)) {
-                    PortOwner found = of(line, suffix);
-                    if (found != null) {
-                        all.add(found);
+                    PortOwner socket = parseListener(line, suffix);
+                    if (socket != null) {
+                        all.add(socket);
                     }
                 }
             } catch (IOException e) {
@@ -65,16 +65,16 @@ public record PortOwner(String address, long userId, String inode) {
      * Returns the listening ports that other hosts can reach, keyed by socket inode. Returns an empty map if the
      * operating system does not provide this information.
      */
-    public static Map<String, Integer> exposed() {
+    public static Map<String, Integer> findExposedPorts() {
         Map<String, Integer> ports = new HashMap<>();
-        for (Path table : List.of(TABLE, TABLE_6)) {
-            try (InputStream in = new BufferedInputStream(new FileInputStream(table.toFile()), PIECE_BYTES)) {
-                line(in); // Skip the header line.
-                for (String line = line(in); line.contains(" " + LISTENING + " "); line = line(in)) {
-                    PortOwner found = of(line, "");
-                    String[] place = found.address.split(":", 2);
-                    if (!place[0].matches(LOOPBACK)) {
-                        ports.put(found.inode, Integer.parseInt(place[1], 16));
+        for (Path table : List.of(TCP4_TABLE, TCP6_TABLE)) {
+            try (InputStream in = new BufferedInputStream(new FileInputStream(table.toFile()), READ_BUFFER_BYTES)) {
+                readLine(in); // Skip the header line.
+                for (String line = readLine(in); line.contains(" " + STATE_LISTEN + " "); line = readLine(in)) {
+                    PortOwner socket = parseListener(line, "");
+                    String[] addressAndPort = socket.address.split(":", 2);
+                    if (!addressAndPort[0].matches(LOOPBACK_REGEX)) {
+                        ports.put(socket.inode, Integer.parseInt(addressAndPort[1], 16));
                     }
                 }
             } catch (IOException e) {
@@ -88,9 +88,9 @@ public record PortOwner(String address, long userId, String inode) {
      * Parses one line of a socket table. Returns null unless the socket is listening and its local address field ends
      * with {@code suffix}, which selects the port.
      */
-    private static PortOwner of(String line, String suffix) {
+    private static PortOwner parseListener(String line, String suffix) {
         String[] fields = line.strip().split("\\s+");
-        return fields.length > 9 && fields[1].endsWith(suffix) && fields[3].equals(LISTENING)
+        return fields.length > 9 && fields[1].endsWith(suffix) && fields[3].equals(STATE_LISTEN)
                 ? new PortOwner(
                         fields[1].substring(0, fields[1].length() - suffix.length()),
                         Long.parseLong(fields[7]),
@@ -103,15 +103,15 @@ public record PortOwner(String address, long userId, String inode) {
      * tables list listening sockets first, and reading stops at the first match, because the kernel needs milliseconds
      * to produce a whole table and a program may open many connections at once.
      */
-    private static PortOwner listener(String exact, int port) {
+    private static PortOwner findExactListener(String hexAddress, int port) {
         String suffix = String.format(Locale.ROOT, ":%04X", port);
-        for (Path table : List.of(TABLE_6, TABLE)) {
-            try (InputStream in = new BufferedInputStream(new FileInputStream(table.toFile()), PIECE_BYTES)) {
-                line(in); // Skip the header line.
-                for (String line = line(in); line.contains(" " + LISTENING + " "); line = line(in)) {
-                    PortOwner found = of(line, suffix);
-                    if (found != null && found.address.endsWith(exact)) {
-                        return found;
+        for (Path table : List.of(TCP6_TABLE, TCP4_TABLE)) {
+            try (InputStream in = new BufferedInputStream(new FileInputStream(table.toFile()), READ_BUFFER_BYTES)) {
+                readLine(in); // Skip the header line.
+                for (String line = readLine(in); line.contains(" " + STATE_LISTEN + " "); line = readLine(in)) {
+                    PortOwner socket = parseListener(line, suffix);
+                    if (socket != null && socket.address.endsWith(hexAddress)) {
+                        return socket;
                     }
                 }
             } catch (IOException e) {
@@ -122,7 +122,7 @@ public record PortOwner(String address, long userId, String inode) {
     }
 
     /** Reads the next line, or returns an empty string at the end of the stream. */
-    private static String line(InputStream in) throws IOException {
+    private static String readLine(InputStream in) throws IOException {
         StringBuilder line = new StringBuilder();
         for (int next = in.read(); next >= 0 && next != '\n'; next = in.read()) {
             line.append((char) next);
@@ -135,15 +135,16 @@ public record PortOwner(String address, long userId, String inode) {
      * whose port is not owned by the current user or root. While a node is down, any local user can bind its port, and
      * must not receive the token.
      */
-    public static boolean isOurs(String host, int port) {
+    public static boolean isTrustedEndpoint(String host, int port) {
         try {
             InetAddress address = InetAddress.getByName(host);
-            if (!address.isLoopbackAddress() || !Files.exists(TABLE)) {
+            if (!address.isLoopbackAddress() || !Files.exists(TCP4_TABLE)) {
                 return true;
             }
-            int self = (Integer) Files.getAttribute(Path.of("/proc/self"), "unix:uid");
-            PortOwner exact = listener(hexadecimal(address.getAddress()), port);
-            return isHeldBy(self, exact == null ? listeners(port) : List.of(exact), address.getAddress());
+            int currentUserId = (Integer) Files.getAttribute(Path.of("/proc/self"), "unix:uid");
+            PortOwner exact = findExactListener(toKernelHex(address.getAddress()), port);
+            return isOwnedByUserOrRoot(
+                    currentUserId, exact == null ? findListeners(port) : List.of(exact), address.getAddress());
         } catch (UnknownHostException e) {
             return true; // The host cannot be resolved, so the secret will not be sent anywhere.
         } catch (IOException e) {
@@ -155,19 +156,20 @@ public record PortOwner(String address, long userId, String inode) {
      * Returns whether connections to the address go to a socket owned by the given user or by root. A socket bound to
      * the exact address takes precedence over sockets bound to the wildcard address.
      */
-    static boolean isHeldBy(long userId, List<PortOwner> listeners, byte[] address) {
-        String exact = hexadecimal(address);
-        List<PortOwner> holders =
-                listeners.stream().filter(each -> each.address.endsWith(exact)).toList();
-        if (holders.isEmpty()) {
-            holders = listeners.stream()
+    static boolean isOwnedByUserOrRoot(long userId, List<PortOwner> listeners, byte[] address) {
+        String hexAddress = toKernelHex(address);
+        List<PortOwner> owners = listeners.stream()
+                .filter(each -> each.address.endsWith(hexAddress))
+                .toList();
+        if (owners.isEmpty()) {
+            owners = listeners.stream()
                     .filter(each -> each.address.chars().allMatch(digit -> digit == '0'))
                     .toList();
         }
-        return !holders.isEmpty() && holders.stream().allMatch(each -> each.userId == userId || each.userId == 0);
+        return !owners.isEmpty() && owners.stream().allMatch(each -> each.userId == userId || each.userId == 0);
     }
 
-    private static String hexadecimal(byte[] address) {
+    private static String toKernelHex(byte[] address) {
         StringBuilder digits = new StringBuilder();
         for (int i = 0; i < address.length; i++) {
             // The kernel prints each 32-bit word in little-endian order.

@@ -17,9 +17,9 @@ import java.util.Map;
  * @param rolesUnknown whether the nodes run an external program that does not report roles, so that the quorum cannot
  *     be assessed
  */
-public record QuorumHealth(int leaderId, int together, int members, int needed, boolean isUntold) {
+public record QuorumHealth(int leaderId, int connectedVoters, int memberCount, int quorumSize, boolean rolesUnknown) {
     /** The size of the smallest replica group that tolerates the failure of one node. */
-    public static final int FEWEST_THAT_SPARE_ONE = 3;
+    public static final int MIN_FAULT_TOLERANT_SIZE = 3;
 
     /**
      * Computes the quorum health of a group.
@@ -28,42 +28,43 @@ public record QuorumHealth(int leaderId, int together, int members, int needed, 
      * @param faults the active fault rules that separate nodes
      */
     public static QuorumHealth of(
-            ShardMap.Group group, Map<Integer, ? extends Voice> voices, Collection<Fault> faults) {
-        Integer leader = Voice.leader(voices);
-        List<Integer> able = group.nodeIds().stream()
-                .filter(id ->
-                        voices.containsKey(id) && Role.of(voices.get(id).role()).votes())
+            ShardMap.Group group, Map<Integer, ? extends Voice> replicas, Collection<Fault> faults) {
+        Integer leader = Voice.leader(replicas);
+        List<Integer> voters = group.nodeIds().stream()
+                .filter(id -> replicas.containsKey(id)
+                        && Role.of(replicas.get(id).role()).votes())
                 .toList();
-        int together = leader == null
-                ? mostTogether(faults, able)
-                : (int) able.stream()
-                        .filter(id -> voices.get(id).leaderId() == leader && !part(faults, leader, id))
+        int connectedVoters = leader == null
+                ? maxConnectedNodes(faults, voters)
+                : (int) voters.stream()
+                        .filter(id -> replicas.get(id).leaderId() == leader && !arePartitioned(faults, leader, id))
                         .count();
         return new QuorumHealth(
                 leader == null ? 0 : leader,
-                together,
+                connectedVoters,
                 group.nodeIds().size(),
-                leader != null && voices.get(leader).term() == 0
+                leader != null && replicas.get(leader).term() == 0
                         ? 1
                         // A leader in term 0 was not elected, like a Redis master, and needs no majority.
                         : group.majority(),
-                areUntold(voices.values()));
+                allRolesUnknown(replicas.values()));
     }
 
     /**
      * Returns the largest number of the given nodes that any one of them can reach despite the fault rules, including
      * itself.
      */
-    public static int mostTogether(Collection<Fault> rules, Collection<Integer> nodeIds) {
+    public static int maxConnectedNodes(Collection<Fault> rules, Collection<Integer> nodeIds) {
         return nodeIds.stream()
-                .mapToInt(a ->
-                        (int) nodeIds.stream().filter(b -> !part(rules, a, b)).count())
+                .mapToInt(a -> (int) nodeIds.stream()
+                        .filter(b -> !arePartitioned(rules, a, b))
+                        .count())
                 .max()
                 .orElse(0);
     }
 
     /** Returns whether a fault rule prevents the two nodes from communicating, even if they have not noticed yet. */
-    private static boolean part(Collection<Fault> rules, int a, int b) {
+    private static boolean arePartitioned(Collection<Fault> rules, int a, int b) {
         return rules.stream().anyMatch(rule -> rule.parts(a, b));
     }
 
@@ -71,20 +72,20 @@ public record QuorumHealth(int leaderId, int together, int members, int needed, 
      * Returns whether at least one replica responded and all responding replicas are external programs that do not
      * report roles.
      */
-    public static boolean areUntold(Collection<? extends Voice> voices) {
-        return !voices.isEmpty() && voices.stream().allMatch(voice -> voice.is(Role.UNTOLD));
+    public static boolean allRolesUnknown(Collection<? extends Voice> replicas) {
+        return !replicas.isEmpty() && replicas.stream().allMatch(replica -> replica.is(Role.UNTOLD));
     }
 
     /**
      * Returns how many more nodes the group can lose before writes block. A negative result is the number of nodes that
      * must recover before writes can proceed.
      */
-    public int spare() {
-        return together - needed;
+    public int tolerableFailures() {
+        return connectedVoters - quorumSize;
     }
 
     /** Returns whether the group has a leader and a quorum, so that it can accept writes. */
     public boolean isServing() {
-        return leaderId != 0 && spare() >= 0;
+        return leaderId != 0 && tolerableFailures() >= 0;
     }
 }

@@ -77,8 +77,8 @@ public sealed interface Request {
      *     never retry them
      */
     record Tag(long sessionMs, long sessionRandom, long seq, long answeredBelow) {
-        private static final int WHAT_BITS = 21;
-        private static final long WHAT_MASK = (1L << WHAT_BITS) - 1;
+        private static final int CONTENT_HASH_BITS = 21;
+        private static final long CONTENT_HASH_MASK = (1L << CONTENT_HASH_BITS) - 1;
 
         /**
          * Creates the request id of a write that has a client-chosen idempotency key instead of a sequence number in a
@@ -87,8 +87,8 @@ public sealed interface Request {
          * @param contentHash a hash of the write's content, of which only the low 21 bits are used
          * @param sentMs the send time in epoch milliseconds, which may differ in a retry
          */
-        public static Tag named(long name, long what, long sentMs) {
-            return new Tag(0, name, sentMs << WHAT_BITS | what & WHAT_MASK, 1);
+        public static Tag named(long idempotencyKeyHash, long contentHash, long sentMs) {
+            return new Tag(0, idempotencyKeyHash, sentMs << CONTENT_HASH_BITS | contentHash & CONTENT_HASH_MASK, 1);
         }
 
         public boolean isNamed() {
@@ -97,7 +97,7 @@ public sealed interface Request {
 
         /** Returns the send time in epoch milliseconds. Valid only for a request id created by {@link #named}. */
         public long sentMs() {
-            return seq >>> WHAT_BITS;
+            return seq >>> CONTENT_HASH_BITS;
         }
 
         /**
@@ -105,7 +105,7 @@ public sealed interface Request {
          * {@link #named}.
          */
         public long what() {
-            return seq & WHAT_MASK;
+            return seq & CONTENT_HASH_MASK;
         }
     }
 
@@ -143,7 +143,7 @@ public sealed interface Request {
      * unconditional.
      */
     record Delete(Tag tag, byte[] key, long expectedVersion) implements Write {
-        private static final byte[] NOTHING = new byte[0];
+        private static final byte[] EMPTY_VALUE = new byte[0];
 
         public Delete(Tag tag, byte[] key) {
             this(tag, key, 0);
@@ -156,7 +156,7 @@ public sealed interface Request {
 
         @Override
         public byte[] value() {
-            return NOTHING;
+            return EMPTY_VALUE;
         }
     }
 
@@ -304,7 +304,7 @@ public sealed interface Request {
 
         @Override
         public int leastVersion() {
-            return Hello.UPGRADES_SHARDS;
+            return Hello.SHARD_UPGRADE_VERSION;
         }
 
         @Override

@@ -7,38 +7,38 @@ package kvctl.protocol;
 final class RequestCodec {
     private static final int GET_MAP = 7;
     private static final int GET_STATUS = 8;
-    private static final int TRANSFER = 9;
+    private static final int TRANSFER_LEADERSHIP = 9;
     private static final int RECONFIGURE = 10;
     private static final int GET_CONFIGURATION = 11;
-    private static final int STEER_MOVES = 12;
+    private static final int CONTROL_MIGRATIONS = 12;
     private static final int GET_SHARDS = 13;
     private static final int INJECT_FAULT = 14;
     private static final int HEAL_FAULTS = 15;
     private static final int LIST_FAULTS = 16;
     private static final int SEND_PROBE = 17;
     private static final int GET_PROBES = 18;
-    private static final int READ_AS = 19;
-    private static final int ACK_BY = 20;
+    private static final int READ_WITH_FRESHNESS = 19;
+    private static final int WRITE_WITH_ACK = 20;
     private static final int TRANSACT = 21;
     private static final int WATCH = 22;
     private static final int GET_VERSION = 31;
-    private static final int READ_VIEW = 32;
+    private static final int READ_SNAPSHOT = 32;
     private static final int RESTORE = 33;
     private static final int RESTORE_WITH_TTLS = 34;
-    private static final int GET_SIGHT = 41;
-    private static final int GET_ENTRY_TEXTS = 42;
+    private static final int GET_DIAGNOSTICS = 41;
+    private static final int GET_ENTRY_SUMMARIES = 42;
     private static final int CAMPAIGN = 43;
     private static final int EXPLAIN = 51;
-    private static final int GET_WAY = 52;
+    private static final int GET_TRACE = 52;
     private static final int CAS_VALUE = 61;
-    private static final int SEND = 62;
-    private static final int GET_VITALS = 71;
-    private static final int NOTE_BACKUP = 72;
+    private static final int SEND_TO_PROGRAM = 62;
+    private static final int GET_HOST_HEALTH = 71;
+    private static final int RECORD_BACKUP = 72;
 
     private static final Freshness.Level[] LEVELS = Freshness.Level.values();
     private static final Ack[] ACKS = Ack.values();
 
-    private static final int KEEP = 0;
+    private static final int KEEP_PAUSE_STATE = 0;
     private static final int PAUSE = 1;
     private static final int RESUME = 2;
 
@@ -49,7 +49,7 @@ final class RequestCodec {
             out.u8(get.op().wireCode());
             out.bytes(get.key());
         } else if (request instanceof Request.Write write) {
-            writeWrite(out, write);
+            writeMutation(out, write);
         } else if (request instanceof Request.Scan scan) {
             out.u8(Op.SCAN.wireCode());
             out.varint(scan.shardId());
@@ -57,14 +57,14 @@ final class RequestCodec {
             out.bytes(scan.from());
             out.varint(scan.limit());
         } else if (request instanceof Request.ReadAs readAs) {
-            out.u8(READ_AS);
+            out.u8(READ_WITH_FRESHNESS);
             out.u8(readAs.freshness().level().ordinal());
             out.bool(readAs.freshness().here());
             out.varint(readAs.freshness().maxAgeMs());
             out.varint(readAs.freshness().minVersion());
             write(out, readAs.read());
         } else if (request instanceof Request.AckBy ackBy) {
-            out.u8(ACK_BY);
+            out.u8(WRITE_WITH_ACK);
             out.u8(ackBy.ack().ordinal());
             write(out, ackBy.write());
         } else if (request instanceof Request.Explain explain) {
@@ -72,31 +72,31 @@ final class RequestCodec {
             out.u64(explain.wayId());
             write(out, explain.request());
         } else if (request instanceof Request.ReadView view) {
-            out.u8(READ_VIEW);
+            out.u8(READ_SNAPSHOT);
             out.varint(view.shardId());
             out.u64(view.viewId());
             out.bytes(view.from());
         } else if (request instanceof Request.Restore restore) {
             boolean withTtls = Response.Row.anyEnds(restore.rows());
             out.u8(withTtls ? RESTORE_WITH_TTLS : RESTORE);
-            writeTag(out, restore.tag());
+            writeRequestId(out, restore.tag());
             out.varint(restore.shardId());
             out.varint(restore.version());
             ResponseCodec.writeRows(out, restore.rows(), withTtls);
         } else if (request instanceof Request.Transact transact) {
             out.u8(TRANSACT);
-            writeTag(out, transact.tag());
+            writeRequestId(out, transact.tag());
             transact.txn().write(out);
         } else if (request instanceof Request.Watch watch) {
             writeWatch(out, watch);
         } else if (request instanceof Request.OfFaults faults) {
-            writeFaults(out, faults);
+            writeFaultRequest(out, faults);
         } else if (request instanceof Request.OfMachine) {
-            out.u8(request instanceof Request.GetVitals ? GET_VITALS : NOTE_BACKUP);
-        } else if (request instanceof Request.OfPrograms ofPrograms) {
-            writeOfPrograms(out, ofPrograms);
+            out.u8(request instanceof Request.GetVitals ? GET_HOST_HEALTH : RECORD_BACKUP);
+        } else if (request instanceof Request.OfPrograms programRequest) {
+            writeProgramRequest(out, programRequest);
         } else {
-            writeOfCluster(out, request);
+            writeAdminRequest(out, request);
         }
     }
 
@@ -110,19 +110,19 @@ final class RequestCodec {
     }
 
     private static Request.Watch readWatch(BytesReader in) throws ProtocolException {
-        int shardId = in.varint(Limits.SHARDS_MAX - 1);
+        int shardId = in.varint(Limits.MAX_SHARDS - 1);
         KeyEvent.Scope[] scopes = KeyEvent.Scope.values();
         return new Request.Watch(
                 shardId, scopes[in.varint(scopes.length - 1)], in.bytes(), in.varint() - 1, in.varint());
     }
 
-    private static void writeOfCluster(BytesWriter out, Request request) {
+    private static void writeAdminRequest(BytesWriter out, Request request) {
         if (request instanceof Request.GetMap) {
             out.u8(GET_MAP);
         } else if (request instanceof Request.GetStatus) {
             out.u8(GET_STATUS);
         } else if (request instanceof Request.TransferLeadership transfer) {
-            out.u8(TRANSFER);
+            out.u8(TRANSFER_LEADERSHIP);
             out.varint(transfer.groupId());
             out.varint(transfer.toNodeId());
         } else if (request instanceof Request.Reconfigure reconfigure) {
@@ -136,34 +136,34 @@ final class RequestCodec {
             out.u8(GET_CONFIGURATION);
             out.varint(get.number());
         } else if (request instanceof Request.SteerMoves steer) {
-            out.u8(STEER_MOVES);
-            out.u8(steer.paused() == null ? KEEP : steer.paused() ? PAUSE : RESUME);
+            out.u8(CONTROL_MIGRATIONS);
+            out.u8(steer.paused() == null ? KEEP_PAUSE_STATE : steer.paused() ? PAUSE : RESUME);
             out.varint(Math.max(-1, steer.bytesPerS()) + 1);
         } else if (request instanceof Request.GetShards) {
             out.u8(GET_SHARDS);
         } else if (request instanceof Request.GetVersion) {
             out.u8(GET_VERSION);
         } else if (request instanceof Request.GetSight get) {
-            out.u8(GET_SIGHT);
+            out.u8(GET_DIAGNOSTICS);
             out.varint(get.after());
         } else if (request instanceof Request.GetEntryTexts get) {
-            out.u8(GET_ENTRY_TEXTS);
+            out.u8(GET_ENTRY_SUMMARIES);
             out.varint(get.count());
         } else if (request instanceof Request.Campaign campaign) {
             out.u8(CAMPAIGN);
             out.varint(campaign.groupId());
         } else if (request instanceof Request.GetWay get) {
-            out.u8(GET_WAY);
+            out.u8(GET_TRACE);
             out.u64(get.wayId());
         } else {
             throw new IllegalArgumentException("no codec for " + request);
         }
     }
 
-    private static void writeFaults(BytesWriter out, Request.OfFaults request) {
+    private static void writeFaultRequest(BytesWriter out, Request.OfFaults request) {
         if (request instanceof Request.InjectFault inject) {
             out.u8(INJECT_FAULT);
-            FaultCodec.writeInject(out, inject);
+            FaultCodec.writeInjectRequest(out, inject);
         } else if (request instanceof Request.HealFaults heal) {
             out.u8(HEAL_FAULTS);
             out.string(heal.id());
@@ -178,23 +178,23 @@ final class RequestCodec {
         }
     }
 
-    private static void writeOfPrograms(BytesWriter out, Request.OfPrograms request) {
+    private static void writeProgramRequest(BytesWriter out, Request.OfPrograms request) {
         if (request instanceof Request.CasValue cas) {
             out.u8(CAS_VALUE);
-            writeTag(out, cas.tag());
+            writeRequestId(out, cas.tag());
             out.bytes(cas.key());
             out.bytes(cas.expected());
             out.bytes(cas.value());
         } else {
-            out.u8(SEND);
+            out.u8(SEND_TO_PROGRAM);
             out.bytes(((Request.Send) request).body());
         }
     }
 
-    private static void writeWrite(BytesWriter out, Request.Write write) {
+    private static void writeMutation(BytesWriter out, Request.Write write) {
         Op op = write.op();
         out.u8(op.wireCode());
-        writeTag(out, write.tag());
+        writeRequestId(out, write.tag());
         out.bytes(write.key());
         if (op.hasVersion()) {
             out.varint(write.expectedVersion());
@@ -204,7 +204,7 @@ final class RequestCodec {
         }
     }
 
-    private static void writeTag(BytesWriter out, Request.Tag tag) {
+    private static void writeRequestId(BytesWriter out, Request.Tag tag) {
         out.varint(tag.sessionMs());
         out.u64(tag.sessionRandom());
         out.varint(tag.seq());
@@ -216,107 +216,107 @@ final class RequestCodec {
     }
 
     private static Request read(int kind, BytesReader in) throws ProtocolException {
-        Op op = Op.ofWire(kind);
+        Op op = Op.fromWireCode(kind);
         if (op == null) {
-            return readOther(kind, in);
+            return readOtherRequest(kind, in);
         } else if (op.writes()) {
-            return readWrite(op, in);
+            return readMutation(op, in);
         }
         return op.readsKey()
                 ? new Request.Get(op, in.bytes())
-                : new Request.Scan(in.varint(Limits.SHARDS_MAX - 1), in.bytes(), in.bytes(), in.id());
+                : new Request.Scan(in.varint(Limits.MAX_SHARDS - 1), in.bytes(), in.bytes(), in.varintAsInt());
     }
 
-    private static Request.Write readWrite(Op op, BytesReader in) throws ProtocolException {
-        Request.Tag tag = readTag(in);
+    private static Request.Write readMutation(Op op, BytesReader in) throws ProtocolException {
+        Request.Tag tag = readRequestId(in);
         byte[] key = in.bytes();
         long expectedVersion = op.hasVersion() ? in.varint() : 0;
         return Request.Write.of(op, tag, key, expectedVersion, op.hasValue() ? in.bytes() : null);
     }
 
-    private static Request readOther(int kind, BytesReader in) throws ProtocolException {
+    private static Request readOtherRequest(int kind, BytesReader in) throws ProtocolException {
         return switch (kind) {
-            case READ_VIEW -> new Request.ReadView(in.varint(Limits.SHARDS_MAX - 1), in.u64(), in.bytes());
-            case TRANSACT -> new Request.Transact(readTag(in), Txn.read(in));
+            case READ_SNAPSHOT -> new Request.ReadView(in.varint(Limits.MAX_SHARDS - 1), in.u64(), in.bytes());
+            case TRANSACT -> new Request.Transact(readRequestId(in), Txn.read(in));
             case WATCH -> readWatch(in);
             case RESTORE, RESTORE_WITH_TTLS ->
                 new Request.Restore(
-                        readTag(in),
-                        in.varint(Limits.SHARDS_MAX - 1),
+                        readRequestId(in),
+                        in.varint(Limits.MAX_SHARDS - 1),
                         in.varint(),
                         ResponseCodec.readRows(in, kind == RESTORE_WITH_TTLS));
             case GET_MAP -> new Request.GetMap();
             case GET_STATUS -> new Request.GetStatus();
-            case TRANSFER -> new Request.TransferLeadership(in.id(), in.id());
+            case TRANSFER_LEADERSHIP -> new Request.TransferLeadership(in.varintAsInt(), in.varintAsInt());
             case RECONFIGURE ->
                 new Request.Reconfigure(
                         in.varint(), in.u64(), in.varint(), in.bool(), ConfigurationCodec.readChange(in));
             case GET_CONFIGURATION -> new Request.GetConfiguration(in.varint());
-            case STEER_MOVES -> new Request.SteerMoves(readPaused(in), in.varint() - 1);
+            case CONTROL_MIGRATIONS -> new Request.SteerMoves(readPauseSetting(in), in.varint() - 1);
             case GET_SHARDS -> new Request.GetShards();
             case GET_VERSION -> new Request.GetVersion();
-            case GET_SIGHT -> new Request.GetSight(in.varint());
-            case GET_ENTRY_TEXTS -> new Request.GetEntryTexts(in.varint(Limits.ENTRY_TEXTS_MAX));
-            case CAMPAIGN -> new Request.Campaign(in.id());
-            case GET_VITALS -> new Request.GetVitals();
-            case NOTE_BACKUP -> new Request.NoteBackup();
-            case GET_WAY -> new Request.GetWay(in.u64());
+            case GET_DIAGNOSTICS -> new Request.GetSight(in.varint());
+            case GET_ENTRY_SUMMARIES -> new Request.GetEntryTexts(in.varint(Limits.MAX_ENTRY_SUMMARIES));
+            case CAMPAIGN -> new Request.Campaign(in.varintAsInt());
+            case GET_HOST_HEALTH -> new Request.GetVitals();
+            case RECORD_BACKUP -> new Request.NoteBackup();
+            case GET_TRACE -> new Request.GetWay(in.u64());
             case EXPLAIN -> readExplain(in);
-            case INJECT_FAULT -> FaultCodec.readInject(in);
+            case INJECT_FAULT -> FaultCodec.readInjectRequest(in);
             case HEAL_FAULTS -> new Request.HealFaults(in.string());
             case LIST_FAULTS -> new Request.ListFaults();
-            case SEND_PROBE -> new Request.SendProbe(in.id(), in.varint());
+            case SEND_PROBE -> new Request.SendProbe(in.varintAsInt(), in.varint());
             case GET_PROBES -> new Request.GetProbes();
-            case CAS_VALUE -> new Request.CasValue(readTag(in), in.bytes(), in.bytes(), in.bytes());
-            case SEND -> new Request.Send(in.bytes());
-            case READ_AS -> readReadAs(in);
-            case ACK_BY -> readAckBy(in);
+            case CAS_VALUE -> new Request.CasValue(readRequestId(in), in.bytes(), in.bytes(), in.bytes());
+            case SEND_TO_PROGRAM -> new Request.Send(in.bytes());
+            case READ_WITH_FRESHNESS -> readRequestWithFreshness(in);
+            case WRITE_WITH_ACK -> readMutationWithAck(in);
             default -> throw new ProtocolException("unknown kind of request: " + kind);
         };
     }
 
-    private static Request.ReadAs readReadAs(BytesReader in) throws ProtocolException {
+    private static Request.ReadAs readRequestWithFreshness(BytesReader in) throws ProtocolException {
         Freshness.Level level = LEVELS[in.varint(LEVELS.length - 1)];
         Freshness freshness = new Freshness(level, in.bool(), in.varint(), in.varint());
         int kind = in.u8();
-        Op op = Op.ofWire(kind);
-        if (kind != READ_VIEW && (op == null || op.writes())) {
+        Op op = Op.fromWireCode(kind);
+        if (kind != READ_SNAPSHOT && (op == null || op.writes())) {
             throw new ProtocolException("a request of kind " + kind + " is no read");
         }
         return new Request.ReadAs(read(kind, in), freshness);
     }
 
-    private static Request.AckBy readAckBy(BytesReader in) throws ProtocolException {
+    private static Request.AckBy readMutationWithAck(BytesReader in) throws ProtocolException {
         Ack ack = ACKS[in.varint(ACKS.length - 1)];
         int kind = in.u8();
-        Op op = Op.ofWire(kind);
+        Op op = Op.fromWireCode(kind);
         if (op == null || !op.writes() || op == Op.CAS) {
             throw new ProtocolException("a request of kind " + kind + " has one way to be acknowledged");
         }
-        return new Request.AckBy(readWrite(op, in), ack);
+        return new Request.AckBy(readMutation(op, in), ack);
     }
 
     private static Request.Explain readExplain(BytesReader in) throws ProtocolException {
-        long wayId = in.u64();
+        long traceId = in.u64();
         int kind = in.u8();
-        Op op = Op.ofWire(kind);
+        Op op = Op.fromWireCode(kind);
         if (op != Op.GET && op != Op.PUT && op != Op.APPEND) {
             throw new ProtocolException("a request of kind " + kind + " can't be explained");
         }
-        return new Request.Explain(wayId, read(kind, in));
+        return new Request.Explain(traceId, read(kind, in));
     }
 
-    private static Boolean readPaused(BytesReader in) throws ProtocolException {
+    private static Boolean readPauseSetting(BytesReader in) throws ProtocolException {
         int code = in.u8();
         return switch (code) {
-            case KEEP -> null;
+            case KEEP_PAUSE_STATE -> null;
             case PAUSE -> true;
             case RESUME -> false;
             default -> throw new ProtocolException("moves can't be steered by " + code);
         };
     }
 
-    private static Request.Tag readTag(BytesReader in) throws ProtocolException {
+    private static Request.Tag readRequestId(BytesReader in) throws ProtocolException {
         return new Request.Tag(in.varint(), in.u64(), in.varint(), in.varint());
     }
 }

@@ -123,10 +123,10 @@ public sealed interface Response {
     record Page(List<Row> rows, boolean more, long shardVersion, int groupId, long index) implements Response {
         @Override
         public Page withoutTtls() {
-            List<Row> plain = rows.stream()
+            List<Row> rowsWithoutTtls = rows.stream()
                     .map(row -> new Row(row.key(), row.value(), row.version()))
                     .toList();
-            return new Page(plain, more, shardVersion, groupId, index);
+            return new Page(rowsWithoutTtls, more, shardVersion, groupId, index);
         }
     }
 
@@ -242,10 +242,10 @@ public sealed interface Response {
          * be in the future, because session ids are based on client clocks, and another client's clock may have been
          * far ahead.
          *
-         * @param forgottenMs the shard has evicted the sessions that were opened up to this time
+         * @param evictedUpToMs the shard has evicted the sessions that were opened up to this time
          */
-        public static Refused expired(String message, long forgottenMs) {
-            int minute = (int) Math.min(Integer.MAX_VALUE, forgottenMs / MINUTE_MS + 1);
+        public static Refused expired(String message, long evictedUpToMs) {
+            int minute = (int) Math.min(Integer.MAX_VALUE, evictedUpToMs / MINUTE_MS + 1);
             return new Refused(Code.SESSION_EXPIRED, message, minute);
         }
 

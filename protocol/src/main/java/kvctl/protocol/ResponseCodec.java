@@ -13,7 +13,7 @@ final class ResponseCodec {
     private static final int WRITTEN = 3;
     private static final int UNCHANGED = 4;
     private static final int PAGE = 5;
-    private static final int MAP = 6;
+    private static final int SHARD_MAP = 6;
     private static final int STATUS = 7;
     private static final int OK = 8;
     private static final int REFUSED = 9;
@@ -24,25 +24,25 @@ final class ResponseCodec {
      * Limits the number of rows decoded from one message, because small rows take far more heap than wire bytes. A
      * regular page holds only a small fraction of this number.
      */
-    private static final int ROWS_MAX = 1 << 18;
+    private static final int MAX_DECODED_ROWS = 1 << 18;
 
     private static final int FAULTS = 13;
     private static final int PROBES = 14;
-    private static final int RELAXED = 15;
+    private static final int RELAXED_READ = 15;
     private static final int ACCEPTED = 16;
     private static final int COUNTED = 17;
     private static final int VALUE_WITH_TTL = 18;
     private static final int PAGE_WITH_TTLS = 19;
     private static final int COMMITTED = 20;
-    private static final int UNMET = 21;
+    private static final int CONDITION_FAILED = 21;
     private static final int EVENTS = 22;
     private static final int VERSION = 31;
-    private static final int VIEW_PAGE = 32;
-    private static final int VIEW_PAGE_WITH_TTLS = 33;
-    private static final int SIGHT = 41;
-    private static final int ENTRY_TEXTS = 42;
-    private static final int WAY = 52;
-    private static final int VITALS = 71;
+    private static final int SNAPSHOT_PAGE = 32;
+    private static final int SNAPSHOT_PAGE_WITH_TTLS = 33;
+    private static final int DIAGNOSTICS = 41;
+    private static final int ENTRY_SUMMARIES = 42;
+    private static final int TRACE = 52;
+    private static final int HOST_HEALTH = 71;
 
     private static final Response.Code[] CODES = Response.Code.values();
     private static final Freshness.Level[] LEVELS = Freshness.Level.values();
@@ -54,7 +54,7 @@ final class ResponseCodec {
             writeValue(out, value);
         } else if (response instanceof Response.NotFound notFound) {
             out.u8(NOT_FOUND);
-            writeStand(out, notFound.shardVersion(), notFound.groupId(), notFound.index());
+            writeNumberAndLogPosition(out, notFound.shardVersion(), notFound.groupId(), notFound.index());
         } else if (response instanceof Response.Written written) {
             out.u8(WRITTEN);
             out.varint(written.version());
@@ -64,61 +64,61 @@ final class ResponseCodec {
         } else if (response instanceof Response.Unchanged unchanged) {
             out.u8(UNCHANGED);
             out.varint(unchanged.version());
-            writeStand(out, unchanged.shardVersion(), unchanged.groupId(), unchanged.index());
+            writeNumberAndLogPosition(out, unchanged.shardVersion(), unchanged.groupId(), unchanged.index());
         } else if (response instanceof Response.Relaxed relaxed) {
-            writeRelaxed(out, relaxed);
+            writeRelaxedReadResponse(out, relaxed);
         } else if (response instanceof Response.Accepted accepted) {
             out.u8(ACCEPTED);
-            writeStand(out, accepted.term(), accepted.groupId(), accepted.index());
+            writeNumberAndLogPosition(out, accepted.term(), accepted.groupId(), accepted.index());
         } else if (response instanceof Response.Page page) {
             out.u8(Response.Row.anyEnds(page.rows()) ? PAGE_WITH_TTLS : PAGE);
             writePage(out, page);
         } else if (response instanceof Response.ViewPage view) {
-            out.u8(Response.Row.anyEnds(view.page().rows()) ? VIEW_PAGE_WITH_TTLS : VIEW_PAGE);
+            out.u8(Response.Row.anyEnds(view.page().rows()) ? SNAPSHOT_PAGE_WITH_TTLS : SNAPSHOT_PAGE);
             out.u64(view.viewId());
             writePage(out, view.page());
         } else if (response instanceof Response.Counted counted) {
-            writeCounted(out, counted);
+            writeRowCount(out, counted);
         } else if (response instanceof Response.Ok) {
             out.u8(OK);
         } else if (response instanceof Response.Refused refused) {
-            writeRefused(out, refused);
+            writeErrorResponse(out, refused);
         } else {
-            writeOfTxn(out, response);
+            writeTxnOrOtherResponse(out, response);
         }
     }
 
     private static void writeValue(BytesWriter out, Response.Value value) {
         out.u8(value.ttlMs() == 0 ? VALUE : VALUE_WITH_TTL);
         out.bytes(value.value());
-        writeStand(out, value.version(), value.groupId(), value.index());
+        writeNumberAndLogPosition(out, value.version(), value.groupId(), value.index());
         if (value.ttlMs() != 0) {
             out.varint(value.ttlMs());
         }
     }
 
-    private static void writeOfTxn(BytesWriter out, Response response) {
+    private static void writeTxnOrOtherResponse(BytesWriter out, Response response) {
         if (response instanceof Response.Committed committed) {
             out.u8(COMMITTED);
             out.varint(committed.version());
-            writeStand(out, committed.sum(), committed.groupId(), committed.index());
+            writeNumberAndLogPosition(out, committed.sum(), committed.groupId(), committed.index());
         } else if (response instanceof Response.Unmet unmet) {
-            out.u8(UNMET);
+            out.u8(CONDITION_FAILED);
             out.varint(unmet.condition());
             out.varint(unmet.version());
-            writeStand(out, unmet.shardVersion(), unmet.groupId(), unmet.index());
+            writeNumberAndLogPosition(out, unmet.shardVersion(), unmet.groupId(), unmet.index());
         } else if (response instanceof Response.Events events) {
             out.u8(EVENTS);
-            out.list(events.events(), (to, event) -> event.write(to));
-            writeStand(out, events.shardVersion(), events.groupId(), events.index());
+            out.writeList(events.events(), (writer, event) -> event.write(writer));
+            writeNumberAndLogPosition(out, events.shardVersion(), events.groupId(), events.index());
         } else {
-            writeOfCluster(out, response);
+            writeAdminResponse(out, response);
         }
     }
 
-    private static void writeOfCluster(BytesWriter out, Response response) {
+    private static void writeAdminResponse(BytesWriter out, Response response) {
         if (response instanceof Response.MapReply reply) {
-            out.u8(MAP);
+            out.u8(SHARD_MAP);
             ShardMapCodec.write(out, reply.map());
         } else if (response instanceof Response.StatusReply reply) {
             out.u8(STATUS);
@@ -127,13 +127,13 @@ final class ResponseCodec {
             out.u8(VERSION);
             out.string(reply.version());
         } else if (response instanceof Response.SightReply reply) {
-            out.u8(SIGHT);
+            out.u8(DIAGNOSTICS);
             DiagnosticsCodec.write(out, reply.sight());
         } else if (response instanceof Response.EntryTextsReply reply) {
-            out.u8(ENTRY_TEXTS);
-            out.list(reply.entries(), DiagnosticsCodec::writeEntryText);
+            out.u8(ENTRY_SUMMARIES);
+            out.writeList(reply.entries(), DiagnosticsCodec::writeEntrySummary);
         } else if (response instanceof Response.WayReply reply) {
-            out.u8(WAY);
+            out.u8(TRACE);
             DiagnosticsCodec.write(out, reply.way());
         } else if (response instanceof Response.Reconfigured reply) {
             out.u8(RECONFIGURED);
@@ -145,30 +145,30 @@ final class ResponseCodec {
             ConfigurationCodec.write(out, reply.configuration());
             out.varint(reply.movesLeft());
         } else if (response instanceof Response.VitalsReply reply) {
-            out.u8(VITALS);
+            out.u8(HOST_HEALTH);
             reply.vitals().write(out);
         } else if (response instanceof Response.ShardsReply reply) {
-            writeShards(out, reply);
+            writeShardStatuses(out, reply);
         } else if (response instanceof Response.FaultsReply reply) {
             out.u8(FAULTS);
-            FaultCodec.writeReply(out, reply);
+            FaultCodec.writeFaultsReply(out, reply);
         } else if (response instanceof Response.ProbesReply reply) {
             out.u8(PROBES);
-            FaultCodec.writeProbes(out, reply);
+            FaultCodec.writeProbesReply(out, reply);
         } else {
             throw new IllegalArgumentException("no codec for " + response);
         }
     }
 
-    private static void writeRefused(BytesWriter out, Response.Refused refused) {
+    private static void writeErrorResponse(BytesWriter out, Response.Refused refused) {
         out.u8(REFUSED);
         out.u8(refused.code().code());
         out.string(refused.message());
         out.varint(refused.leaderId());
     }
 
-    private static void writeRelaxed(BytesWriter out, Response.Relaxed relaxed) {
-        out.u8(RELAXED);
+    private static void writeRelaxedReadResponse(BytesWriter out, Response.Relaxed relaxed) {
+        out.u8(RELAXED_READ);
         out.u8(relaxed.level().ordinal());
         out.varint(relaxed.term());
         out.varint(relaxed.heardMs() + 1);
@@ -182,55 +182,60 @@ final class ResponseCodec {
 
     private static Response read(int kind, BytesReader in) throws ProtocolException {
         return switch (kind) {
-            case VALUE -> new Response.Value(in.bytes(), in.varint(), in.id(), in.varint());
-            case NOT_FOUND -> new Response.NotFound(in.varint(), in.id(), in.varint());
-            case WRITTEN -> new Response.Written(in.varint(), in.varint(Limits.VALUE_MAX_BYTES), in.id(), in.varint());
-            case UNCHANGED -> new Response.Unchanged(in.varint(), in.varint(), in.id(), in.varint());
-            case VALUE_WITH_TTL -> new Response.Value(in.bytes(), in.varint(), in.id(), in.varint(), readTtl(in, 1));
-            case COMMITTED -> new Response.Committed(in.varint(), in.varint(), in.id(), in.varint());
-            case UNMET -> new Response.Unmet(in.id(), in.varint(), in.varint(), in.id(), in.varint());
-            case EVENTS -> new Response.Events(in.list(4, ROWS_MAX, KeyEvent::read), in.varint(), in.id(), in.varint());
+            case VALUE -> new Response.Value(in.bytes(), in.varint(), in.varintAsInt(), in.varint());
+            case NOT_FOUND -> new Response.NotFound(in.varint(), in.varintAsInt(), in.varint());
+            case WRITTEN ->
+                new Response.Written(in.varint(), in.varint(Limits.MAX_VALUE_BYTES), in.varintAsInt(), in.varint());
+            case UNCHANGED -> new Response.Unchanged(in.varint(), in.varint(), in.varintAsInt(), in.varint());
+            case VALUE_WITH_TTL ->
+                new Response.Value(in.bytes(), in.varint(), in.varintAsInt(), in.varint(), readTtl(in, 1));
+            case COMMITTED -> new Response.Committed(in.varint(), in.varint(), in.varintAsInt(), in.varint());
+            case CONDITION_FAILED ->
+                new Response.Unmet(in.varintAsInt(), in.varint(), in.varint(), in.varintAsInt(), in.varint());
+            case EVENTS ->
+                new Response.Events(
+                        in.readList(4, MAX_DECODED_ROWS, KeyEvent::read), in.varint(), in.varintAsInt(), in.varint());
             case PAGE, PAGE_WITH_TTLS -> readPage(in, kind == PAGE_WITH_TTLS);
-            case VIEW_PAGE, VIEW_PAGE_WITH_TTLS ->
-                new Response.ViewPage(in.u64(), readPage(in, kind == VIEW_PAGE_WITH_TTLS));
-            case MAP -> new Response.MapReply(ShardMapCodec.read(in));
+            case SNAPSHOT_PAGE, SNAPSHOT_PAGE_WITH_TTLS ->
+                new Response.ViewPage(in.u64(), readPage(in, kind == SNAPSHOT_PAGE_WITH_TTLS));
+            case SHARD_MAP -> new Response.MapReply(ShardMapCodec.read(in));
             case STATUS -> new Response.StatusReply(readStatus(in));
             case VERSION -> new Response.VersionReply(in.string());
-            case SIGHT -> new Response.SightReply(DiagnosticsCodec.read(in));
-            case ENTRY_TEXTS -> new Response.EntryTextsReply(in.list(4, DiagnosticsCodec::readEntryText));
-            case WAY -> new Response.WayReply(DiagnosticsCodec.readWay(in));
+            case DIAGNOSTICS -> new Response.SightReply(DiagnosticsCodec.read(in));
+            case ENTRY_SUMMARIES -> new Response.EntryTextsReply(in.readList(4, DiagnosticsCodec::readEntrySummary));
+            case TRACE -> new Response.WayReply(DiagnosticsCodec.readTrace(in));
             case OK -> new Response.Ok();
             case RECONFIGURED ->
                 new Response.Reconfigured(ConfigurationCodec.read(in), ConfigurationCodec.read(in), in.string());
             case CONFIGURATION ->
-                new Response.ConfigurationReply(ConfigurationCodec.read(in), in.varint(Limits.SHARDS_MAX));
-            case SHARDS -> new Response.ShardsReply(in.list(12, ResponseCodec::readShard));
-            case VITALS -> new Response.VitalsReply(Vitals.read(in));
-            case FAULTS -> FaultCodec.readReply(in);
-            case PROBES -> FaultCodec.readProbes(in);
-            case RELAXED -> readRelaxed(in);
-            case COUNTED -> new Response.Counted(in.varint(), in.bytes(), in.varint(), in.id(), in.varint());
-            case ACCEPTED -> new Response.Accepted(in.varint(), in.id(), in.varint());
-            case REFUSED -> new Response.Refused(readCode(in), in.string(), in.id());
+                new Response.ConfigurationReply(ConfigurationCodec.read(in), in.varint(Limits.MAX_SHARDS));
+            case SHARDS -> new Response.ShardsReply(in.readList(12, ResponseCodec::readShardStatus));
+            case HOST_HEALTH -> new Response.VitalsReply(Vitals.read(in));
+            case FAULTS -> FaultCodec.readFaultsReply(in);
+            case PROBES -> FaultCodec.readProbesReply(in);
+            case RELAXED_READ -> readRelaxedReadResponse(in);
+            case COUNTED -> new Response.Counted(in.varint(), in.bytes(), in.varint(), in.varintAsInt(), in.varint());
+            case ACCEPTED -> new Response.Accepted(in.varint(), in.varintAsInt(), in.varint());
+            case REFUSED -> new Response.Refused(readErrorCode(in), in.string(), in.varintAsInt());
             default -> throw new ProtocolException("unknown kind of response: " + kind);
         };
     }
 
-    private static Response.Relaxed readRelaxed(BytesReader in) throws ProtocolException {
+    private static Response.Relaxed readRelaxedReadResponse(BytesReader in) throws ProtocolException {
         Freshness.Level level = LEVELS[in.varint(LEVELS.length - 1)];
         long term = in.varint();
-        long heardMs = in.varint() - 1;
+        long sinceContactMs = in.varint() - 1;
         long shardVersion = in.varint();
         int kind = in.u8();
         boolean hasTtl = kind == VALUE_WITH_TTL || kind == PAGE_WITH_TTLS;
         if (kind != VALUE && kind != NOT_FOUND && kind != PAGE && kind != COUNTED && !hasTtl) {
             throw new ProtocolException("a response of kind " + kind + " is no answer to a read");
         }
-        return new Response.Relaxed(level, read(kind, in), term, heardMs, shardVersion);
+        return new Response.Relaxed(level, read(kind, in), term, sinceContactMs, shardVersion);
     }
 
-    private static void writeStand(BytesWriter out, long version, int groupId, long index) {
-        out.varint(version);
+    private static void writeNumberAndLogPosition(BytesWriter out, long number, int groupId, long index) {
+        out.varint(number);
         out.varint(groupId);
         out.varint(index);
     }
@@ -238,11 +243,11 @@ final class ResponseCodec {
     private static void writePage(BytesWriter out, Response.Page page) {
         writeRows(out, page.rows(), Response.Row.anyEnds(page.rows()));
         out.bool(page.more());
-        writeStand(out, page.shardVersion(), page.groupId(), page.index());
+        writeNumberAndLogPosition(out, page.shardVersion(), page.groupId(), page.index());
     }
 
     private static Response.Page readPage(BytesReader in, boolean withTtls) throws ProtocolException {
-        return new Response.Page(readRows(in, withTtls), in.bool(), in.varint(), in.id(), in.varint());
+        return new Response.Page(readRows(in, withTtls), in.bool(), in.varint(), in.varintAsInt(), in.varint());
     }
 
     static void writeRows(BytesWriter out, List<Response.Row> rows, boolean withTtls) {
@@ -257,25 +262,25 @@ final class ResponseCodec {
         }
     }
 
-    private static long readTtl(BytesReader in, long leastMs) throws ProtocolException {
+    private static long readTtl(BytesReader in, long minMs) throws ProtocolException {
         long ttlMs = in.varint();
-        if (ttlMs < leastMs) {
+        if (ttlMs < minMs) {
             throw new ProtocolException("no key lives for " + ttlMs + " ms");
         }
         return ttlMs;
     }
 
-    private static void writeCounted(BytesWriter out, Response.Counted counted) {
+    private static void writeRowCount(BytesWriter out, Response.Counted counted) {
         out.u8(COUNTED);
         out.varint(counted.rows());
         out.bytes(counted.next());
-        writeStand(out, counted.shardVersion(), counted.groupId(), counted.index());
+        writeNumberAndLogPosition(out, counted.shardVersion(), counted.groupId(), counted.index());
     }
 
     static List<Response.Row> readRows(BytesReader in, boolean withTtls) throws ProtocolException {
         int count = in.count(3);
-        if (count > ROWS_MAX) {
-            throw new ProtocolException(count + " rows at once; the limit is " + ROWS_MAX);
+        if (count > MAX_DECODED_ROWS) {
+            throw new ProtocolException(count + " rows at once; the limit is " + MAX_DECODED_ROWS);
         }
         List<Response.Row> rows = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
@@ -287,7 +292,7 @@ final class ResponseCodec {
         return rows;
     }
 
-    private static Response.Code readCode(BytesReader in) throws ProtocolException {
+    private static Response.Code readErrorCode(BytesReader in) throws ProtocolException {
         int number = in.u8();
         for (Response.Code code : CODES) {
             if (code.code() == number) {
@@ -297,7 +302,7 @@ final class ResponseCodec {
         throw new ProtocolException("unknown code of a refusal: " + number);
     }
 
-    private static void writeShards(BytesWriter out, Response.ShardsReply reply) {
+    private static void writeShardStatuses(BytesWriter out, Response.ShardsReply reply) {
         out.u8(SHARDS);
         out.varint(reply.shards().size());
         for (ShardStatus shard : reply.shards()) {
@@ -316,13 +321,13 @@ final class ResponseCodec {
         }
     }
 
-    private static ShardStatus readShard(BytesReader in) throws ProtocolException {
+    private static ShardStatus readShardStatus(BytesReader in) throws ProtocolException {
         return new ShardStatus(
-                in.varint(Limits.SHARDS_MAX - 1),
-                in.id(),
+                in.varint(Limits.MAX_SHARDS - 1),
+                in.varintAsInt(),
                 in.string(),
                 in.varint(),
-                in.id(),
+                in.varintAsInt(),
                 in.varint(),
                 in.varint(),
                 in.varint(),
@@ -340,7 +345,7 @@ final class ResponseCodec {
         out.varint(status.incarnation());
         out.varint(status.dataBytes());
         out.varint(status.rssBytes());
-        writeStore(out, status.store());
+        writeStorageUsage(out, status.store());
         out.varint(status.replicas().size());
         for (NodeStatus.Replica replica : status.replicas()) {
             out.varint(replica.groupId());
@@ -361,10 +366,10 @@ final class ResponseCodec {
                 out.bool(peer.alive());
             }
         }
-        out.list(status.faults(), BytesWriter::string);
+        out.writeList(status.faults(), BytesWriter::string);
     }
 
-    private static void writeStore(BytesWriter out, NodeStatus.Store store) {
+    private static void writeStorageUsage(BytesWriter out, NodeStatus.Store store) {
         out.bool(store.lasts());
         out.varint(store.bytes());
         out.varint(store.livePercent());
@@ -373,37 +378,37 @@ final class ResponseCodec {
         out.varint(store.littleBytes());
     }
 
-    private static NodeStatus.Store readStore(BytesReader in) throws ProtocolException {
+    private static NodeStatus.Store readStorageUsage(BytesReader in) throws ProtocolException {
         return new NodeStatus.Store(in.bool(), in.varint(), in.varint(100), in.varint(), in.varint(), in.varint());
     }
 
     private static NodeStatus readStatus(BytesReader in) throws ProtocolException {
         return new NodeStatus(
-                in.id(),
+                in.varintAsInt(),
                 in.string(),
                 in.varint(),
                 in.varint(),
                 in.varint(),
                 in.varint(),
                 in.varint(),
-                readStore(in),
-                in.list(12, ResponseCodec::readReplica),
-                in.list(1, BytesReader::string));
+                readStorageUsage(in),
+                in.readList(12, ResponseCodec::readReplica),
+                in.readList(1, BytesReader::string));
     }
 
     private static NodeStatus.Replica readReplica(BytesReader in) throws ProtocolException {
         return new NodeStatus.Replica(
-                in.id(),
+                in.varintAsInt(),
                 in.string(),
                 in.string(),
                 in.varint(),
-                in.id(),
+                in.varintAsInt(),
                 in.varint(),
                 in.varint(),
                 in.varint(),
                 in.varint(),
                 in.varint(),
                 in.varint(),
-                in.list(3, each -> new NodeStatus.Peer(each.id(), each.varint(), each.bool())));
+                in.readList(3, each -> new NodeStatus.Peer(each.varintAsInt(), each.varint(), each.bool())));
     }
 }

@@ -133,15 +133,15 @@ public record ShardMap(
     /** Returns the number of shards that are being migrated. */
     public int moves() {
         int moves = 0;
-        for (int to : movingTo) {
-            moves += to == NO_GROUP ? 0 : 1;
+        for (int targetGroupId : movingTo) {
+            moves += targetGroupId == NO_GROUP ? 0 : 1;
         }
         return moves;
     }
 
     /** Returns a copy of this map with the given nodes and their addresses. */
-    public ShardMap withNodes(List<Node> others) {
-        return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groups, others, steering);
+    public ShardMap withNodes(List<Node> newNodes) {
+        return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groups, newNodes, steering);
     }
 
     /**
@@ -149,11 +149,11 @@ public record ShardMap(
      * id 0.
      */
     public ShardMap withLeaders(Map<Integer, Integer> leaders) {
-        List<Group> named = new ArrayList<>();
+        List<Group> groupsWithLeaders = new ArrayList<>();
         for (Group group : groups) {
             int leaderId = leaders.getOrDefault(group.groupId(), 0);
-            named.add(new Group(group.groupId(), group.name(), group.nodeIds(), leaderId));
+            groupsWithLeaders.add(new Group(group.groupId(), group.name(), group.nodeIds(), leaderId));
         }
-        return new ShardMap(revision, number, clusterId, shardGroups, movingTo, named, nodes, steering);
+        return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groupsWithLeaders, nodes, steering);
     }
 }

@@ -49,18 +49,19 @@ public final class ShardMapCodec {
         int[] shardGroups = new int[shards];
         int[] movingTo = new int[shards];
         for (int i = 0; i < shards; i++) {
-            shardGroups[i] = in.id();
-            movingTo[i] = in.id();
+            shardGroups[i] = in.varintAsInt();
+            movingTo[i] = in.varintAsInt();
         }
         int groupCount = in.count(4);
         List<ShardMap.Group> groups = new ArrayList<>(groupCount);
         for (int i = 0; i < groupCount; i++) {
-            groups.add(new ShardMap.Group(in.id(), in.string(), ConfigurationCodec.readIds(in), in.id()));
+            groups.add(new ShardMap.Group(
+                    in.varintAsInt(), in.string(), ConfigurationCodec.readIds(in), in.varintAsInt()));
         }
         int nodeCount = in.count(4);
         List<ShardMap.Node> nodes = new ArrayList<>(nodeCount);
         for (int i = 0; i < nodeCount; i++) {
-            nodes.add(new ShardMap.Node(in.id(), in.string(), in.string(), in.varint(65535)));
+            nodes.add(new ShardMap.Node(in.varintAsInt(), in.string(), in.string(), in.varint(65535)));
         }
         ShardMap.Steering steering = new ShardMap.Steering(in.bool(), in.varint());
         return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groups, nodes, steering);

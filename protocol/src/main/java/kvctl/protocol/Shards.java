@@ -7,20 +7,20 @@ package kvctl.protocol;
  */
 public final class Shards {
     /** The number of hash slots, which is the same as in Redis Cluster. */
-    public static final int SLOTS = 16_384;
+    public static final int SLOT_COUNT = 16_384;
 
-    private static final int POLYNOMIAL = 0x1021;
-    private static final char[] CRC16 = table();
+    private static final int CRC16_POLYNOMIAL = 0x1021;
+    private static final char[] CRC16_TABLE = buildCrc16Table();
 
     private Shards() {}
 
     /** Builds the lookup table for computing CRC-16/XMODEM one byte at a time. */
-    private static char[] table() {
+    private static char[] buildCrc16Table() {
         char[] table = new char[256];
         for (int i = 0; i < table.length; i++) {
             int crc = i << 8;
             for (int bit = 0; bit < 8; bit++) {
-                crc = (crc & 0x8000) == 0 ? crc << 1 : crc << 1 ^ POLYNOMIAL;
+                crc = (crc & 0x8000) == 0 ? crc << 1 : crc << 1 ^ CRC16_POLYNOMIAL;
             }
             table[i] = (char) crc;
         }
@@ -36,12 +36,12 @@ public final class Shards {
      *
      * @param shardCount the number of shards, at least 1
      */
-    public static int of(byte[] key, int shards) {
-        return ofSlot(slot(key), shards);
+    public static int forKey(byte[] key, int shardCount) {
+        return forSlot(hashSlot(key), shardCount);
     }
 
     /** Returns the hash slot of a key, which is the same value that {@code CLUSTER KEYSLOT} returns. */
-    public static int slot(byte[] key) {
+    public static int hashSlot(byte[] key) {
         int from = 0;
         int to = key.length;
         int open = indexOf(key, '{', 0);
@@ -54,32 +54,32 @@ public final class Shards {
         }
         char crc = 0;
         for (int i = from; i < to; i++) {
-            crc = (char) (crc << 8 ^ CRC16[(crc >> 8 ^ key[i]) & 0xff]);
+            crc = (char) (crc << 8 ^ CRC16_TABLE[(crc >> 8 ^ key[i]) & 0xff]);
         }
-        return crc % SLOTS;
+        return crc % SLOT_COUNT;
     }
 
     /** Returns the shard that a hash slot belongs to. Each shard covers a contiguous range of slots. */
-    public static int ofSlot(int slot, int shards) {
-        return slot * shards / SLOTS;
+    public static int forSlot(int slot, int shardCount) {
+        return slot * shardCount / SLOT_COUNT;
     }
 
     /**
      * Returns the only shard that can contain keys with this prefix, which is known if the prefix contains a complete
      * hash tag or there is just one shard. Returns -1 if the keys can be in any shard.
      */
-    public static int ofPrefix(byte[] prefix, int shards) {
-        if (shards == 1) {
+    public static int forPrefix(byte[] prefix, int shardCount) {
+        if (shardCount == 1) {
             return 0;
         }
         int open = indexOf(prefix, '{', 0);
         int close = open < 0 ? -1 : indexOf(prefix, '}', open + 1);
-        return close > open + 1 ? of(prefix, shards) : -1;
+        return close > open + 1 ? forKey(prefix, shardCount) : -1;
     }
 
-    private static int indexOf(byte[] bytes, char wanted, int from) {
+    private static int indexOf(byte[] bytes, char target, int from) {
         for (int i = from; i < bytes.length; i++) {
-            if (bytes[i] == wanted) {
+            if (bytes[i] == target) {
                 return i;
             }
         }

@@ -9,16 +9,16 @@ import java.util.Locale;
 public final class SizeText {
     private SizeText() {}
 
-    public static String of(long bytes) {
-        return print(bytes, false);
+    public static String format(long bytes) {
+        return formatWithUnit(bytes, false);
     }
 
     /** Formats a byte count, rounding up so that a size just above a limit does not look equal to the limit. */
-    static String above(long bytes) {
-        return print(bytes, true);
+    static String formatRoundedUp(long bytes) {
+        return formatWithUnit(bytes, true);
     }
 
-    private static String print(long bytes, boolean up) {
+    private static String formatWithUnit(long bytes, boolean roundUp) {
         if (bytes < 1024) {
             return bytes + " B";
         }
@@ -28,7 +28,7 @@ public final class SizeText {
             value /= 1024;
             unit++;
         }
-        value = up ? Math.ceil(value * 10) / 10 : value;
+        value = roundUp ? Math.ceil(value * 10) / 10 : value;
         return String.format(
                 Locale.ROOT,
                 value < 10 && value != Math.rint(value) ? "%.1f %ciB" : "%.0f %ciB",

@@ -43,10 +43,10 @@ public final class Tls {
     /** The text that {@link #problem} returns if the remote node's certificate has expired. */
     public static final String EXPIRED = "has a certificate that has expired";
 
-    private static final String[] VERSIONS = {"TLSv1.3", "TLSv1.2"};
-    private static final String SERVER_USE = "1.3.6.1.5.5.7.3.1";
-    private static final String CLIENT_USE = "1.3.6.1.5.5.7.3.2";
-    private static final String ANY_USE = "2.5.29.37.0";
+    private static final String[] ENABLED_PROTOCOLS = {"TLSv1.3", "TLSv1.2"};
+    private static final String SERVER_AUTH_OID = "1.3.6.1.5.5.7.3.1";
+    private static final String CLIENT_AUTH_OID = "1.3.6.1.5.5.7.3.2";
+    private static final String ANY_KEY_USAGE_OID = "2.5.29.37.0";
     private static final char[] NO_PASSWORD = {};
 
     private final SSLContext context;
@@ -93,30 +93,32 @@ public final class Tls {
     }
 
     /** Reads the expiry times of {@code NAME.pem} and its CA from the current files. The private key is not needed. */
-    public static Ends ends(Path folder, String name) throws IOException {
+    public static Ends ends(Path directory, String name) throws IOException {
         try {
-            return ends(certificates(folder.resolve(name + ".pem")), certificates(folder.resolve("ca.pem")));
+            return ends(
+                    readCertificates(directory.resolve(name + ".pem")), readCertificates(directory.resolve("ca.pem")));
         } catch (GeneralSecurityException e) {
-            throw new IOException("certificates in " + folder + " can't be used: " + e.getMessage(), e);
+            throw new IOException("certificates in " + directory + " can't be used: " + e.getMessage(), e);
         }
     }
 
     private static Ends ends(List<X509Certificate> chain, List<X509Certificate> authorities) {
-        long ownMs = Long.MAX_VALUE;
+        long chainExpiryMs = Long.MAX_VALUE;
         for (X509Certificate each : chain) {
-            ownMs = Math.min(ownMs, endMs(each));
+            chainExpiryMs = Math.min(chainExpiryMs, expiryMs(each));
         }
         X500Principal issuer = chain.get(chain.size() - 1).getIssuerX500Principal();
-        long issuerMs = 0;
-        long anyMs = 0;
+        long issuerExpiryMs = 0;
+        long latestCaExpiryMs = 0;
         for (X509Certificate each : authorities) {
-            anyMs = Math.max(anyMs, endMs(each));
-            issuerMs = Math.max(issuerMs, each.getSubjectX500Principal().equals(issuer) ? endMs(each) : 0);
+            latestCaExpiryMs = Math.max(latestCaExpiryMs, expiryMs(each));
+            issuerExpiryMs =
+                    Math.max(issuerExpiryMs, each.getSubjectX500Principal().equals(issuer) ? expiryMs(each) : 0);
         }
-        return new Ends(ownMs, issuerMs == 0 ? anyMs : issuerMs);
+        return new Ends(chainExpiryMs, issuerExpiryMs == 0 ? latestCaExpiryMs : issuerExpiryMs);
     }
 
-    static long endMs(X509Certificate certificate) {
+    static long expiryMs(X509Certificate certificate) {
         return certificate.getNotAfter().toInstant().toEpochMilli();
     }
 
@@ -126,8 +128,8 @@ public final class Tls {
      * @throws java.nio.file.NoSuchFileException if the CA file, the node's certificate or its key is missing
      * @throws IOException if one of these files does not contain a valid certificate or key
      */
-    public static Tls ofNode(Path folder, String name) throws IOException {
-        return read(folder, name);
+    public static Tls ofNode(Path directory, String name) throws IOException {
+        return load(directory, name);
     }
 
     /**
@@ -136,11 +138,11 @@ public final class Tls {
      *
      * @throws IOException if the certificate is valid only for servers
      */
-    public static void checkUses(Path folder, String name) throws IOException {
-        Path file = folder.resolve(name + ".pem");
+    public static void checkUses(Path directory, String name) throws IOException {
+        Path file = directory.resolve(name + ".pem");
         try {
-            List<String> uses = certificates(file).get(0).getExtendedKeyUsage();
-            if (uses != null && !uses.contains(CLIENT_USE) && !uses.contains(ANY_USE)) {
+            List<String> keyUsages = readCertificates(file).get(0).getExtendedKeyUsage();
+            if (keyUsages != null && !keyUsages.contains(CLIENT_AUTH_OID) && !keyUsages.contains(ANY_KEY_USAGE_OID)) {
                 throw new IOException(file + " is for servers only, but nodes are clients of each other too:"
                         + " have it made with the extended key usages serverAuth and clientAuth");
             }
@@ -154,56 +156,56 @@ public final class Tls {
      *
      * @throws IOException if a required file is missing or invalid, or if the client's certificate has expired
      */
-    public static Tls ofClient(Path folder) throws IOException {
-        Path own = folder.resolve(CLIENT + ".pem");
-        if (!Files.exists(own)) {
-            return read(folder, null);
+    public static Tls ofClient(Path directory) throws IOException {
+        Path certificateFile = directory.resolve(CLIENT + ".pem");
+        if (!Files.exists(certificateFile)) {
+            return load(directory, null);
         }
         try {
             // Nodes would reject an expired certificate without giving a reason.
-            certificates(own).get(0).checkValidity();
-            return read(folder, CLIENT);
+            readCertificates(certificateFile).get(0).checkValidity();
+            return load(directory, CLIENT);
         } catch (CertificateExpiredException e) {
-            throw new IOException(own + " has expired", e);
+            throw new IOException(certificateFile + " has expired", e);
         } catch (GeneralSecurityException e) {
-            throw new IOException(own + " can't be used: " + e.getMessage(), e);
+            throw new IOException(certificateFile + " can't be used: " + e.getMessage(), e);
         }
     }
 
-    private static Tls read(Path folder, String name) throws IOException {
+    private static Tls load(Path directory, String name) throws IOException {
         try {
-            KeyStore trusted = KeyStore.getInstance("PKCS12");
-            trusted.load(null, NO_PASSWORD);
-            List<X509Certificate> authorities = certificates(folder.resolve("ca.pem"));
+            KeyStore trustStore = KeyStore.getInstance("PKCS12");
+            trustStore.load(null, NO_PASSWORD);
+            List<X509Certificate> authorities = readCertificates(directory.resolve("ca.pem"));
             for (Certificate each : authorities) {
-                trusted.setCertificateEntry("ca" + trusted.size(), each);
+                trustStore.setCertificateEntry("ca" + trustStore.size(), each);
             }
-            KeyStore own = KeyStore.getInstance("PKCS12");
-            own.load(null, NO_PASSWORD);
+            KeyStore keyStore = KeyStore.getInstance("PKCS12");
+            keyStore.load(null, NO_PASSWORD);
             Ends ends = null;
             if (name != null) {
-                List<X509Certificate> chain = certificates(folder.resolve(name + ".pem"));
-                Path file = folder.resolve(name + "-key.pem");
-                PrivateKey key = key(
+                List<X509Certificate> chain = readCertificates(directory.resolve(name + ".pem"));
+                Path file = directory.resolve(name + "-key.pem");
+                PrivateKey key = parsePrivateKey(
                         Files.readString(file),
                         file,
                         chain.get(0).getPublicKey().getAlgorithm());
-                own.setKeyEntry(name, key, NO_PASSWORD, chain.toArray(Certificate[]::new));
+                keyStore.setKeyEntry(name, key, NO_PASSWORD, chain.toArray(Certificate[]::new));
                 ends = ends(chain, authorities);
             }
             TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-            trust.init(trusted);
+            trust.init(trustStore);
             KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-            keys.init(own, NO_PASSWORD);
+            keys.init(keyStore, NO_PASSWORD);
             SSLContext context = SSLContext.getInstance("TLS");
             context.init(keys.getKeyManagers(), trust.getTrustManagers(), null);
             return new Tls(context, ends);
         } catch (GeneralSecurityException e) {
-            throw new IOException("certificates in " + folder + " can't be used: " + e.getMessage(), e);
+            throw new IOException("certificates in " + directory + " can't be used: " + e.getMessage(), e);
         }
     }
 
-    static List<X509Certificate> certificates(Path file) throws IOException, GeneralSecurityException {
+    static List<X509Certificate> readCertificates(Path file) throws IOException, GeneralSecurityException {
         try (InputStream in = Files.newInputStream(file)) {
             List<X509Certificate> all = CertificateFactory.getInstance("X.509").generateCertificates(in).stream()
                     .map(X509Certificate.class::cast)
@@ -216,7 +218,7 @@ public final class Tls {
     }
 
     /** Parses the first private key in the content of a PEM file. */
-    static PrivateKey key(String content, Path file, String algorithm) throws IOException {
+    static PrivateKey parsePrivateKey(String content, Path file, String algorithm) throws IOException {
         String text = content.replaceFirst(
                         "(?s)^.*?(?=-----BEGIN [A-Z ]*PRIVATE KEY)",
                         "") // "openssl pkcs12" writes attributes before the key.
@@ -238,7 +240,7 @@ public final class Tls {
         SSLEngine engine = context.createSSLEngine();
         engine.setUseClientMode(false);
         engine.setWantClientAuth(true);
-        engine.setEnabledProtocols(VERSIONS);
+        engine.setEnabledProtocols(ENABLED_PROTOCOLS);
         return engine;
     }
 
@@ -249,7 +251,7 @@ public final class Tls {
     public SSLEngine dialling(String host, int port) {
         SSLEngine engine = context.createSSLEngine(host, port);
         engine.setUseClientMode(true);
-        engine.setSSLParameters(naming(engine.getSSLParameters()));
+        engine.setSSLParameters(withHostnameVerification(engine.getSSLParameters()));
         return engine;
     }
 
@@ -259,13 +261,13 @@ public final class Tls {
      */
     public Socket over(Socket connected, String host, int port) throws IOException {
         SSLSocket socket = (SSLSocket) context.getSocketFactory().createSocket(connected, host, port, true);
-        socket.setSSLParameters(naming(socket.getSSLParameters()));
+        socket.setSSLParameters(withHostnameVerification(socket.getSSLParameters()));
         return socket;
     }
 
-    private static SSLParameters naming(SSLParameters parameters) {
+    private static SSLParameters withHostnameVerification(SSLParameters parameters) {
         parameters.setEndpointIdentificationAlgorithm("HTTPS");
-        parameters.setProtocols(VERSIONS);
+        parameters.setProtocols(ENABLED_PROTOCOLS);
         return parameters;
     }
 
@@ -275,8 +277,8 @@ public final class Tls {
      */
     public static boolean isNode(SSLSession session) {
         try {
-            List<String> uses = ((X509Certificate) session.getPeerCertificates()[0]).getExtendedKeyUsage();
-            return uses == null || uses.contains(SERVER_USE);
+            List<String> keyUsages = ((X509Certificate) session.getPeerCertificates()[0]).getExtendedKeyUsage();
+            return keyUsages == null || keyUsages.contains(SERVER_AUTH_OID);
         } catch (SSLException | GeneralSecurityException e) {
             return false; // The peer presented no certificate.
         }
@@ -300,8 +302,8 @@ public final class Tls {
      * certificate that has expired".
      */
     public static String problem(Throwable failure) {
-        boolean strange = false;
-        String last = "";
+        boolean isUntrusted = false;
+        String lastMessage = "";
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             if (cause instanceof CertificateExpiredException) {
                 return EXPIRED;
@@ -309,21 +311,21 @@ public final class Tls {
             if (cause instanceof CertificateNotYetValidException) {
                 return "has a certificate that is not valid yet";
             }
-            strange |= cause instanceof CertPathValidatorException || cause instanceof CertPathBuilderException;
-            last = cause.getMessage() == null ? last : cause.getMessage();
+            isUntrusted |= cause instanceof CertPathValidatorException || cause instanceof CertPathBuilderException;
+            lastMessage = cause.getMessage() == null ? lastMessage : cause.getMessage();
         }
-        if (strange) {
+        if (isUntrusted) {
             return "has a certificate from another authority than the one in ca.pem";
         }
-        if (last.contains("subject alternative")) {
-            return "has a certificate for other host names (" + last + ")";
+        if (lastMessage.contains("subject alternative")) {
+            return "has a certificate for other host names (" + lastMessage + ")";
         }
-        if (last.startsWith("Received fatal alert: ")) {
+        if (lastMessage.startsWith("Received fatal alert: ")) {
             return "does not accept this program's certificate or version of TLS ("
-                    + last.substring(last.indexOf(':') + 2).replace('_', ' ') + ")";
+                    + lastMessage.substring(lastMessage.indexOf(':') + 2).replace('_', ' ') + ")";
         }
-        return last.isEmpty()
+        return lastMessage.isEmpty()
                 ? "ended the handshake"
-                : "has no version of TLS in common with this program (" + last + ")";
+                : "has no version of TLS in common with this program (" + lastMessage + ")";
     }
 }

@@ -28,10 +28,10 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
     /** The error message for an increment whose result overflows 64 bits. */
     public static final String OVERFLOW = "The sum does not fit into 64 bits, so nothing was written.";
 
-    private static final byte[] NOTHING = new byte[0];
+    private static final byte[] EMPTY_BYTES = new byte[0];
 
     /** The maximum encoded size of a condition or write, excluding its key and value. */
-    private static final int STEP_BYTES = 20;
+    private static final int STEP_OVERHEAD_BYTES = 20;
 
     private static final Test[] TESTS = Test.values();
     private static final Action[] ACTIONS = Action.values();
@@ -75,7 +75,7 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
          * @param version the expected version, or 0 if the key must not exist
          */
         public static Condition version(byte[] key, long version) {
-            return new Condition(Test.VERSION_IS, key, version, NOTHING);
+            return new Condition(Test.VERSION_IS, key, version, EMPTY_BYTES);
         }
 
         public static Condition absent(byte[] key) {
@@ -83,7 +83,7 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         }
 
         public static Condition exists(byte[] key) {
-            return new Condition(Test.VERSION_IS_NOT, key, 0, NOTHING);
+            return new Condition(Test.VERSION_IS_NOT, key, 0, EMPTY_BYTES);
         }
 
         public static Condition value(byte[] key, byte[] value) {
@@ -95,11 +95,11 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         }
 
         public static Condition ttlBelow(byte[] key, long ms) {
-            return new Condition(Test.TTL_BELOW, key, ms, NOTHING);
+            return new Condition(Test.TTL_BELOW, key, ms, EMPTY_BYTES);
         }
 
         public static Condition ttlAbove(byte[] key, long ms) {
-            return new Condition(Test.TTL_ABOVE, key, ms, NOTHING);
+            return new Condition(Test.TTL_ABOVE, key, ms, EMPTY_BYTES);
         }
 
         public static Condition hasTtl(byte[] key) {
@@ -160,15 +160,15 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         }
 
         public static Write delete(byte[] key) {
-            return new Write(Action.DELETE, key, NOTHING, 0);
+            return new Write(Action.DELETE, key, EMPTY_BYTES, 0);
         }
 
-        public static Write incr(byte[] key, long by) {
-            return new Write(Action.INCR, key, NOTHING, by);
+        public static Write incr(byte[] key, long delta) {
+            return new Write(Action.INCR, key, EMPTY_BYTES, delta);
         }
 
         public static Write expire(byte[] key, long ttlMs) {
-            return new Write(Action.EXPIRE, key, NOTHING, ttlMs);
+            return new Write(Action.EXPIRE, key, EMPTY_BYTES, ttlMs);
         }
 
         public static Write persist(byte[] key) {
@@ -191,9 +191,9 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
     }
 
     /** Returns a copy of this transaction with the given writes appended. */
-    public Txn then(Write... more) {
+    public Txn then(Write... extraWrites) {
         List<Write> all = new ArrayList<>(writes);
-        all.addAll(List.of(more));
+        all.addAll(List.of(extraWrites));
         return new Txn(conditions, all);
     }
 
@@ -220,17 +220,17 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         if (!conditions.isEmpty()) {
             return conditions.get(0).key();
         }
-        return writes.isEmpty() ? NOTHING : writes.get(0).key();
+        return writes.isEmpty() ? EMPTY_BYTES : writes.get(0).key();
     }
 
     /** Returns an upper bound on the transaction's encoded size in the Raft log. */
     public long bytes() {
         long bytes = 0;
         for (Condition condition : conditions) {
-            bytes += STEP_BYTES + condition.key().length + condition.value().length;
+            bytes += STEP_OVERHEAD_BYTES + condition.key().length + condition.value().length;
         }
         for (Write write : writes) {
-            bytes += STEP_BYTES + write.key().length + write.value().length;
+            bytes += STEP_OVERHEAD_BYTES + write.key().length + write.value().length;
         }
         return bytes;
     }
@@ -240,49 +240,49 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
      * transaction is valid.
      */
     public String problem() {
-        int most = Math.max(conditions.size(), writes.size());
-        if (most == 0 || most > Limits.TXN_STEPS_MAX) {
-            return "A transaction has 1 to " + Limits.TXN_STEPS_MAX + " conditions or writes, not " + most + ".";
+        int stepCount = Math.max(conditions.size(), writes.size());
+        if (stepCount == 0 || stepCount > Limits.MAX_TXN_STEPS) {
+            return "A transaction has 1 to " + Limits.MAX_TXN_STEPS + " conditions or writes, not " + stepCount + ".";
         }
         for (Condition condition : conditions) {
-            String problem = Limits.problem(condition.key(), condition.value());
+            String problem = Limits.validateWrite(condition.key(), condition.value());
             if (problem != null || condition.number() < 0) {
                 return problem == null ? "A version or a time to live cannot be negative." : problem;
             }
         }
         for (Write write : writes) {
-            String problem = Limits.problem(write.key(), write.value());
-            boolean keeps = write.action() == Action.PUT && write.number() == KEEP_TTL;
-            if (problem == null && write.action() != Action.INCR && !keeps) {
-                problem = Limits.ttlProblem(write.number());
+            String problem = Limits.validateWrite(write.key(), write.value());
+            boolean keepsTtl = write.action() == Action.PUT && write.number() == KEEP_TTL;
+            if (problem == null && write.action() != Action.INCR && !keepsTtl) {
+                problem = Limits.validateTtl(write.number());
             }
             if (problem != null) {
                 return problem;
             }
         }
-        return bytes() <= Limits.ENTRY_MAX_BYTES
+        return bytes() <= Limits.MAX_ENTRY_BYTES
                 ? null
-                : "Transaction is " + SizeText.above(bytes()) + "; limit is " + SizeText.of(Limits.ENTRY_MAX_BYTES)
-                        + ".";
+                : "Transaction is " + SizeText.formatRoundedUp(bytes()) + "; limit is "
+                        + SizeText.format(Limits.MAX_ENTRY_BYTES) + ".";
     }
 
     /**
      * Checks that all keys are in the same shard of a cluster with {@code shardCount} shards, as a transaction
      * requires. Returns the error as a sentence, or null if they are.
      */
-    public static String apart(List<byte[]> keys, int shards) {
-        int first = keys.size() < 2 ? 0 : Shards.of(keys.get(0), shards);
+    public static String apart(List<byte[]> keys, int shardCount) {
+        int firstShard = keys.size() < 2 ? 0 : Shards.forKey(keys.get(0), shardCount);
         for (int i = 1; i < keys.size(); i++) {
-            int other = Shards.of(keys.get(i), shards);
-            if (other != first) {
+            int shard = Shards.forKey(keys.get(i), shardCount);
+            if (shard != firstShard) {
                 return String.format(
                         Locale.ROOT,
                         "Key '%s' is in shard %d and '%s' in shard %d, but a transaction stays within one shard. Give the"
                                 + " keys the same {tag}, as in {user1}:name and {user1}:age.",
-                        shown(keys.get(0)),
-                        first,
-                        shown(keys.get(i)),
-                        other);
+                        toPrintableKey(keys.get(0)),
+                        firstShard,
+                        toPrintableKey(keys.get(i)),
+                        shard);
             }
         }
         return null;
@@ -292,7 +292,7 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
      * Formats a key for an error message. Control characters are replaced, because the message may be written to a
      * terminal or a line-based protocol.
      */
-    private static String shown(byte[] key) {
+    private static String toPrintableKey(byte[] key) {
         return new String(key, StandardCharsets.UTF_8).replaceAll("\\p{C}", "?");
     }
 
@@ -341,7 +341,8 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
      */
     public static Txn read(BytesReader in) throws ProtocolException {
         return new Txn(
-                in.list(4, Limits.TXN_STEPS_MAX, Txn::readCondition), in.list(4, Limits.TXN_STEPS_MAX, Txn::readWrite));
+                in.readList(4, Limits.MAX_TXN_STEPS, Txn::readCondition),
+                in.readList(4, Limits.MAX_TXN_STEPS, Txn::readWrite));
     }
 
     private static Condition readCondition(BytesReader in) throws ProtocolException {

@@ -40,16 +40,16 @@ public record Vitals(
             out.varint(ends.certificateMs());
             out.varint(ends.authorityMs());
         }
-        out.list(links, (to, link) -> {
-            to.string(link.peer());
-            to.bool(link.isUp());
-            to.string(link.refusal());
+        out.writeList(links, (writer, link) -> {
+            writer.string(link.peer());
+            writer.bool(link.isUp());
+            writer.string(link.refusal());
         });
-        out.list(flaws, (to, flaw) -> {
-            to.bool(flaw.isOpen());
-            to.string(flaw.path());
-            to.string(flaw.owner());
-            to.string(flaw.user());
+        out.writeList(flaws, (writer, flaw) -> {
+            writer.bool(flaw.isOpen());
+            writer.string(flaw.path());
+            writer.string(flaw.owner());
+            writer.string(flaw.user());
         });
     }
 
@@ -60,7 +60,8 @@ public record Vitals(
                 in.varint(),
                 in.varint(),
                 in.bool() ? new Tls.Ends(in.varint(), in.varint()) : null,
-                in.list(3, from -> new Link(from.string(), from.bool(), from.string())),
-                in.list(4, from -> new FileFlaw(from.bool(), from.string(), from.string(), from.string())));
+                in.readList(3, reader -> new Link(reader.string(), reader.bool(), reader.string())),
+                in.readList(
+                        4, reader -> new FileFlaw(reader.bool(), reader.string(), reader.string(), reader.string())));
     }
 }

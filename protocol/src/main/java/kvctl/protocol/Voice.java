@@ -34,12 +34,12 @@ public interface Voice {
      * @param replicas the states of all responding replicas of the group, keyed by node name or id
      * @return the key of the leader, or null if no replica claims leadership
      */
-    static <K> K leader(Map<K, ? extends Voice> voices) {
+    static <K> K leader(Map<K, ? extends Voice> replicas) {
         K leader = null;
-        for (Map.Entry<K, ? extends Voice> each : voices.entrySet()) {
-            Voice voice = each.getValue();
-            if (voice.is(Role.LEADER)
-                    && (leader == null || voice.term() > voices.get(leader).term())) {
+        for (Map.Entry<K, ? extends Voice> each : replicas.entrySet()) {
+            Voice replica = each.getValue();
+            if (replica.is(Role.LEADER)
+                    && (leader == null || replica.term() > replicas.get(leader).term())) {
                 leader = each.getKey();
             }
         }

@@ -19,13 +19,13 @@ public final class AtomicFile {
 
     /** Replaces the file atomically but does not fsync it, so the update may be lost in a power failure. */
     public static void replace(Path file, String text) throws IOException {
-        Path next = Files.writeString(next(file), text);
-        Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+        Path tempFile = Files.writeString(tempFileFor(file), text);
+        Files.move(tempFile, file, StandardCopyOption.ATOMIC_MOVE);
     }
 
     /** Replaces the file atomically and fsyncs it, so the update is durable when this method returns. */
     public static void replaceDurably(Path file, String text) throws IOException {
-        replaceDurably(file, text.getBytes(StandardCharsets.UTF_8), next(file));
+        replaceDurably(file, text.getBytes(StandardCharsets.UTF_8), tempFileFor(file));
     }
 
     /**
@@ -33,16 +33,16 @@ public final class AtomicFile {
      *
      * @param tempFile a path in the same directory, which is written first and then renamed to {@code file}
      */
-    public static void replaceDurably(Path file, byte[] content, Path next) throws IOException {
+    public static void replaceDurably(Path file, byte[] content, Path tempFile) throws IOException {
         try (FileChannel channel = FileChannel.open(
-                next, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
-            ByteBuffer rest = ByteBuffer.wrap(content);
-            while (rest.hasRemaining()) {
-                channel.write(rest);
+                tempFile, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
+            ByteBuffer buffer = ByteBuffer.wrap(content);
+            while (buffer.hasRemaining()) {
+                channel.write(buffer);
             }
             channel.force(true);
         }
-        Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        Files.move(tempFile, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         sync(file.toAbsolutePath().getParent());
     }
 
@@ -57,7 +57,7 @@ public final class AtomicFile {
         }
     }
 
-    private static Path next(Path file) {
+    private static Path tempFileFor(Path file) {
         return file.resolveSibling(file.getFileName() + ".new");
     }
 }

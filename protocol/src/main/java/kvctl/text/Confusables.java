@@ -24,30 +24,30 @@ public final class Confusables {
      * Formats a character followed by its code point in U+XXXX notation, or only the code point if the character is
      * invisible.
      */
-    public static String named(int character) {
-        String number = String.format(Locale.ROOT, "U+%04X", character);
-        boolean isSeen = !Character.isSpaceChar(character)
+    public static String formatCodePoint(int character) {
+        String codePoint = String.format(Locale.ROOT, "U+%04X", character);
+        boolean isVisible = !Character.isSpaceChar(character)
                 && !Character.isISOControl(character)
                 && !Character.isIdentifierIgnorable(character);
-        return isSeen ? String.valueOf(Character.toChars(character)) + " (" + number + ")" : number;
+        return isVisible ? String.valueOf(Character.toChars(character)) + " (" + codePoint + ")" : codePoint;
     }
 
     /**
      * Returns the first non-ASCII character of the text in the format of {@link #formatCodePoint}, or null if there is
      * none.
      */
-    public static String firstIn(String text) {
+    public static String describeFirstNonAscii(String text) {
         return text.codePoints()
                 .filter(character -> character > 0x7e)
-                .mapToObj(Confusables::named)
+                .mapToObj(Confusables::formatCodePoint)
                 .findFirst()
                 .orElse(null);
     }
 
     /** Returns the index of the first confusable character in the text, or -1 if there is none. */
-    public static int indexIn(String text) {
+    public static int indexOfConfusable(String text) {
         for (int i = 0; i < text.length(); i++) {
-            if (isOdd(text, i)) {
+            if (isConfusableAt(text, i)) {
                 return i;
             }
         }
@@ -59,22 +59,22 @@ public final class Confusables {
      * zero-width joiner or non-joiner between non-ASCII characters does not count, because emojis and some languages
      * need them.
      */
-    public static boolean isOdd(String text, int at) {
-        char c = text.charAt(at);
+    public static boolean isConfusableAt(String text, int index) {
+        char c = text.charAt(index);
         boolean isJoiner = c == '\u200c' || c == '\u200d';
-        boolean joins = isJoiner
-                && at > 0
-                && at + 1 < text.length()
-                && text.charAt(at - 1) > 0x7e
-                && text.charAt(at + 1) > 0x7e;
-        return !joins && typed(c) != null;
+        boolean isNeededJoiner = isJoiner
+                && index > 0
+                && index + 1 < text.length()
+                && text.charAt(index - 1) > 0x7e
+                && text.charAt(index + 1) > 0x7e;
+        return !isNeededJoiner && asciiReplacement(c) != null;
     }
 
     /**
      * Returns the ASCII text that a confusable character replaces, an empty string for an invisible character, or null
      * if the character is not confusable.
      */
-    public static String typed(int c) {
+    public static String asciiReplacement(int c) {
         if (c >= ' ' && c < 0x7f || c == '\t' || c == '\n' || c == '\r') {
             return null;
         } else if (c == 0x0b || c == 0x0c || c == 0x85 || c == 0x2028 || c == 0x2029) {
@@ -94,25 +94,26 @@ public final class Confusables {
         } else if (c >= 0xfb00 && c <= 0xfb06) {
             return LIGATURES[c - 0xfb00];
         }
-        boolean isWide = c >= 0xff01 && c <= 0xff5e && !Character.isLetterOrDigit(c);
-        return isWide ? String.valueOf((char) (c - 0xfee0)) : c == 0x2026 ? "..." : null;
+        boolean isFullwidthPunctuation = c >= 0xff01 && c <= 0xff5e && !Character.isLetterOrDigit(c);
+        return isFullwidthPunctuation ? String.valueOf((char) (c - 0xfee0)) : c == 0x2026 ? "..." : null;
     }
 
     /**
      * Returns a clause for an error message that describes an unexpected character and advises the user to delete or
      * replace it.
      */
-    public static String advice(int character) {
-        String typed = typed(character);
-        String instead = " ".equals(typed) ? "a blank" : "\n".equals(typed) ? "a line end" : typed;
-        return called(character) + " has no meaning here: "
-                + (typed == null || typed.isEmpty() ? "delete it" : "type " + instead + " instead");
+    public static String formatAdvice(int character) {
+        String replacement = asciiReplacement(character);
+        String replacementName =
+                " ".equals(replacement) ? "a blank" : "\n".equals(replacement) ? "a line end" : replacement;
+        return describeCharacter(character) + " has no meaning here: "
+                + (replacement == null || replacement.isEmpty() ? "delete it" : "type " + replacementName + " instead");
     }
 
     /** Formats a character like {@link #formatCodePoint}, and adds its Unicode name if it is invisible. */
-    public static String called(int character) {
-        String named = named(character);
-        String name = named.startsWith("U+") ? Character.getName(character) : null;
-        return name == null ? named : named + " (" + name.toLowerCase(Locale.ROOT) + ")";
+    public static String describeCharacter(int character) {
+        String formatted = formatCodePoint(character);
+        String name = formatted.startsWith("U+") ? Character.getName(character) : null;
+        return name == null ? formatted : formatted + " (" + name.toLowerCase(Locale.ROOT) + ")";
     }
 }

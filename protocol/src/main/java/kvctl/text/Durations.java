@@ -18,7 +18,7 @@ public final class Durations {
      * @throws UserException with the usage exit code if the text is not a valid duration in that range
      */
     public static long parseMs(String text) {
-        long ms = DurationText.parseSecondsMs(text.trim());
+        long ms = DurationText.parseMsDefaultSeconds(text.trim());
         if (ms < 0 || ms > DAY_MS) {
             throw UserException.usage("'" + text + "' is not a duration.", "write for example 500ms, 2s or 1m");
         }
@@ -26,7 +26,7 @@ public final class Durations {
     }
 
     /** Formats a duration as short human-readable text, such as {@code 840 ms}, {@code 2.0 s} or {@code 3 m 20 s}. */
-    public static String text(long ms) {
+    public static String format(long ms) {
         if (ms < 1_000) {
             return ms + " ms";
         }

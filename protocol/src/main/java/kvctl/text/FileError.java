@@ -15,13 +15,13 @@ public final class FileError {
     private FileError() {}
 
     /** Returns a complete sentence that describes the error and includes the file name, if the exception has one. */
-    public static String sentence(IOException e) {
-        String file = e instanceof FileSystemException system ? system.getFile() : null;
-        return (file == null ? "" : "Cannot use " + file + ": ") + why(e) + ".";
+    public static String describe(IOException e) {
+        String file = e instanceof FileSystemException fileException ? fileException.getFile() : null;
+        return (file == null ? "" : "Cannot use " + file + ": ") + reason(e) + ".";
     }
 
     /** Returns the reason for the error as a clause that can end a sentence, without a final period. */
-    public static String why(IOException e) {
+    public static String reason(IOException e) {
         if (e instanceof NoSuchFileException) {
             return "there is no such file or folder";
         }
@@ -34,14 +34,14 @@ public final class FileError {
         if (e instanceof NotDirectoryException) {
             return "it is not a folder";
         }
-        String why = e instanceof FileSystemException system && system.getReason() != null
-                ? system.getReason()
+        String reason = e instanceof FileSystemException fileException && fileException.getReason() != null
+                ? fileException.getReason()
                 : e.getMessage();
-        if ("Is a directory".equals(why)) {
+        if ("Is a directory".equals(reason)) {
             return "it is a folder";
         }
-        return why == null
+        return reason == null
                 ? e.getClass().getSimpleName()
-                : why.lines().findFirst().orElse(why);
+                : reason.lines().findFirst().orElse(reason);
     }
 }

@@ -19,21 +19,21 @@ import java.util.Locale;
  * guessed. The reader does not wait for more input than is available, so a pipe can be read line by line.
  */
 public final class TextDecoder extends Reader {
-    private static final char MARK = '\ufeff';
-    private static final int GZIP = 0x1f8b;
-    private static final int ZIP = 0x504b0304;
+    private static final char BYTE_ORDER_MARK = '\ufeff';
+    private static final int GZIP_MAGIC = 0x1f8b;
+    private static final int ZIP_MAGIC = 0x504b0304;
 
     /**
      * Thrown when the input is not UTF-8 or UTF-16 text. The message describes the problem and how to fix it, but does
      * not include the position.
      */
-    public static final class Unreadable extends IOException {
+    public static final class UnreadableTextException extends IOException {
         private static final long serialVersionUID = 1;
 
         private final int line;
         private final int column;
 
-        Unreadable(int line, int column, String message) {
+        UnreadableTextException(int line, int column, String message) {
             super(message);
             this.line = line;
             this.column = column;
@@ -54,18 +54,18 @@ public final class TextDecoder extends Reader {
     private final ByteBuffer bytes = ByteBuffer.allocate(8192).flip();
     private final CharBuffer chars = CharBuffer.allocate(8192).flip();
     private CharsetDecoder decoder;
-    private boolean isStart = true;
-    private boolean isEnded;
+    private boolean isAtStart = true;
+    private boolean isEndOfInput;
     private int line = 1;
     private int column = 1;
-    private boolean isBehindReturn;
+    private boolean isAfterCarriageReturn;
 
     public TextDecoder(InputStream in) {
         this.in = in;
     }
 
     /** Reads and decodes an entire file. */
-    public static String read(Path file) throws IOException {
+    public static String readFile(Path file) throws IOException {
         try (Reader reader = new TextDecoder(Files.newInputStream(file))) {
             StringWriter text = new StringWriter();
             reader.transferTo(text);
@@ -76,7 +76,7 @@ public final class TextDecoder extends Reader {
     @Override
     public int read(char[] target, int from, int length) throws IOException {
         while (!chars.hasRemaining()) {
-            if (!decode()) {
+            if (!decodeMore()) {
                 return -1;
             }
         }
@@ -95,28 +95,29 @@ public final class TextDecoder extends Reader {
      * Decodes the next batch of characters, or reads more bytes if none can be decoded yet. Returns false at the end of
      * the input.
      */
-    private boolean decode() throws IOException {
+    private boolean decodeMore() throws IOException {
         if (decoder == null) {
-            begin();
+            detectEncoding();
         }
         chars.clear();
-        CoderResult result = decoder.decode(bytes, chars, isEnded);
+        CoderResult result = decoder.decode(bytes, chars, isEndOfInput);
         chars.flip();
-        if (isStart && chars.hasRemaining()) {
-            isStart = false;
-            chars.position(chars.get(0) == MARK ? 1 : 0);
+        if (isAtStart && chars.hasRemaining()) {
+            isAtStart = false;
+            chars.position(chars.get(0) == BYTE_ORDER_MARK ? 1 : 0);
         }
-        count();
+        advancePosition();
         if (chars.hasRemaining()) {
             return true; // A decoding error after these characters is reported once they have been consumed.
         }
         if (result.isError()) {
             String value = String.format(Locale.ROOT, "0x%02X", bytes.get(bytes.position()));
             String charset = decoder.charset().name().replaceFirst("[LB]E$", "");
-            throw new Unreadable(line, column, "the byte " + value + " is not " + charset + ": save the text as UTF-8");
+            throw new UnreadableTextException(
+                    line, column, "the byte " + value + " is not " + charset + ": save the text as UTF-8");
         }
-        if (!isEnded) {
-            fill();
+        if (!isEndOfInput) {
+            fillByteBuffer();
             return true;
         }
         return false;
@@ -126,43 +127,45 @@ public final class TextDecoder extends Reader {
      * Detects the encoding from the first bytes, and rejects gzip and zip files. UTF-16 without a byte order mark is
      * recognized by the zero byte in its first character.
      */
-    private void begin() throws IOException {
-        while (bytes.remaining() < 2 && !isEnded) {
-            fill();
+    private void detectEncoding() throws IOException {
+        while (bytes.remaining() < 2 && !isEndOfInput) {
+            fillByteBuffer();
         }
-        int first = bytes.remaining() < 2 ? -1 : bytes.getShort(0) & 0xffff;
-        if (first == GZIP) {
-            throw new Unreadable(1, 1, "this file is compressed: unpack it first, with gunzip");
+        int firstTwoBytes = bytes.remaining() < 2 ? -1 : bytes.getShort(0) & 0xffff;
+        if (firstTwoBytes == GZIP_MAGIC) {
+            throw new UnreadableTextException(1, 1, "this file is compressed: unpack it first, with gunzip");
         }
-        if (bytes.remaining() >= 4 && bytes.getInt(0) == ZIP) {
-            throw new Unreadable(
+        if (bytes.remaining() >= 4 && bytes.getInt(0) == ZIP_MAGIC) {
+            throw new UnreadableTextException(
                     1, 1, "this is a zip file, such as a spreadsheet: save it as text, for example as CSV");
         }
-        boolean isLittle = first == 0xfffe || first > 0xff && (first & 0xff) == 0;
-        boolean isBig = first == MARK || first > 0 && first <= 0xff;
-        decoder = (isLittle ? StandardCharsets.UTF_16LE : isBig ? StandardCharsets.UTF_16BE : StandardCharsets.UTF_8)
+        boolean isLittleEndian = firstTwoBytes == 0xfffe || firstTwoBytes > 0xff && (firstTwoBytes & 0xff) == 0;
+        boolean isBigEndian = firstTwoBytes == BYTE_ORDER_MARK || firstTwoBytes > 0 && firstTwoBytes <= 0xff;
+        decoder = (isLittleEndian
+                        ? StandardCharsets.UTF_16LE
+                        : isBigEndian ? StandardCharsets.UTF_16BE : StandardCharsets.UTF_8)
                 .newDecoder();
     }
 
-    private void fill() throws IOException {
+    private void fillByteBuffer() throws IOException {
         bytes.compact();
         int count = in.read(bytes.array(), bytes.position(), bytes.remaining());
-        isEnded = count < 0;
+        isEndOfInput = count < 0;
         bytes.position(bytes.position() + Math.max(0, count)).flip();
     }
 
     /** Advances the line and column past the newly decoded characters. CR, LF and CRLF each count as one line break. */
-    private void count() {
+    private void advancePosition() {
         for (int i = chars.position(); i < chars.limit(); i++) {
             char c = chars.get(i);
-            if (c == '\r' || c == '\n' && !isBehindReturn) {
+            if (c == '\r' || c == '\n' && !isAfterCarriageReturn) {
                 line++;
                 column = 0;
             } else if (c == '\n') {
                 column = 0;
             }
             column++;
-            isBehindReturn = c == '\r';
+            isAfterCarriageReturn = c == '\r';
         }
     }
 

@@ -15,21 +15,21 @@ public final class Tokens {
      * Returns the first token in the file, which is the one to present when connecting, or an empty string if there is
      * none.
      */
-    public static String first(String text) {
-        List<String> all = all(text);
-        return all.isEmpty() ? "" : all.get(0);
+    public static String parseFirst(String text) {
+        List<String> tokens = parseAll(text);
+        return tokens.isEmpty() ? "" : tokens.get(0);
     }
 
     /**
      * Returns all tokens in the file, each of which is accepted. Avoids streams to keep startup fast, because every
      * one-shot command calls this method.
      */
-    public static List<String> all(String text) {
+    public static List<String> parseAll(String text) {
         String[] lines = text.strip().split("\n", -1);
         List<String> tokens = new ArrayList<>();
         for (String line : lines) {
             String token = line.strip();
-            if (!token.isEmpty() && (lines.length == 1 || !isCommentAmongOthers(token))) {
+            if (!token.isEmpty() && (lines.length == 1 || !looksLikeComment(token))) {
                 tokens.add(token);
             }
         }
@@ -37,7 +37,7 @@ public final class Tokens {
     }
 
     /** Returns whether the token would be treated as a comment in a token file with several lines. */
-    public static boolean isCommentAmongOthers(String token) {
+    public static boolean looksLikeComment(String token) {
         return token.startsWith("#");
     }
 }

@@ -8,7 +8,7 @@ import java.io.StringReader;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import kvctl.check.Histories.Form;
+import kvctl.check.HistoryGenerator.ResponseMetadata;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -20,7 +20,7 @@ class HistoryFormatTest {
         return HistoryFormat.read(new StringReader(text));
     }
 
-    private static String written(History history, HistoryFormat format) throws IOException {
+    private static String serialize(History history, HistoryFormat format) throws IOException {
         StringBuilder out = new StringBuilder();
         format.write(history, out);
         return out.toString();
@@ -28,7 +28,7 @@ class HistoryFormatTest {
 
     /** Uses the format that Maelstrom's lin-kv workload and Jepsen's etcd suite produce. */
     @Test
-    void aJepsenHistoryOfSeveralKeysIsRead() throws IOException {
+    void readsJepsenHistoryWithMultipleKeys() throws IOException {
         History history = read("""
                 {:process :nemesis, :type :info, :f :start-partition, :value [:isolated {"n1" #{"n2"}}], :time 1}
                 #jepsen.history.Op{:index 0, :time 10, :type :invoke, :process 0, :f :write, :value [0 3]}
@@ -53,7 +53,7 @@ class HistoryFormatTest {
     }
 
     @Test
-    void aHistoryOfOneRegisterInAVectorWithoutTimesIsReadInItsOrder() throws IOException {
+    void readsSingleRegisterVectorWithoutTimestampsInListedOrder() throws IOException {
         History history =
                 read("[{:process 0 :type :invoke :f :write :value 1} {:process 0 :type :ok :f :write :value 1}"
                         + " {:process 1 :type :invoke :f :cas :value [1 2]} {:process 1 :type :ok :f :cas :value [1 2]}"
@@ -67,14 +67,14 @@ class HistoryFormatTest {
     }
 
     @Test
-    void aKeyMayStandBesideTheValue() throws IOException {
+    void keyMayBeGivenInSeparateField() throws IOException {
         assertThat(read("{:process 0 :type :invoke :f :cas :key :a :value [1 2] :time 1}")
                         .operations())
                 .containsExactly(Call.casValue(0, ":a", "1", "2", 1).unknown());
     }
 
     @Test
-    void timesThatGoBackAreNotUsed() throws IOException {
+    void decreasingTimestampsAreIgnored() throws IOException {
         History history = read("{:process 0 :type :invoke :f :read :value nil :time 9}"
                 + "{:process 0 :type :ok :f :read :value nil :time 8}");
         assertThat(history.operations())
@@ -83,25 +83,26 @@ class HistoryFormatTest {
 
     @ParameterizedTest
     @EnumSource
-    void ourFormKeepsEverything(Form form) throws IOException {
+    void nativeJsonRoundTripIsLossless(ResponseMetadata form) throws IOException {
         for (int seed = 0; seed < 50; seed++) {
-            List<Operation> all = new ArrayList<>(new Histories(seed, seed % 3, form).good("k\n\u00ff\"", 40, 300, 20));
+            List<Operation> all = new ArrayList<>(
+                    new HistoryGenerator(seed, seed % 3, form).generateLinearizable("k\n\u00ff\"", 40, 300, 20));
             all.add(Call.put(7, "", "\\\u0000", -5).failed(3));
             all.add(Call.get(8, "k", -5).failed(3));
             History history = new History(all);
-            String text = written(history, HistoryFormat.JSON);
+            String text = serialize(history, HistoryFormat.JSON);
             assertThat(text.lines()).hasSize(all.size());
             assertThat(read(text)).isEqualTo(history);
         }
     }
 
     @Test
-    void ourFormLooksLikeThis() throws IOException {
+    void nativeJsonOutputMatchesExpectedText() throws IOException {
         History history = new History(List.of(
                 Call.cas(3, "k", 5, "x", 10).written(20, 6).at(2, 77),
                 Call.get(3, "k", 30).read(40, null, 0),
                 Call.delete(4, "k", 35).unknown()));
-        assertThat(written(history, HistoryFormat.JSON)).isEqualTo("""
+        assertThat(serialize(history, HistoryFormat.JSON)).isEqualTo("""
                         {"process":3,"kind":"cas","key":"k","argument":"x","expectedVersion":5,"startNs":10,"endNs":20,\
                         "outcome":"done","version":6,"effective":true,"groupId":2,"index":77}
                         {"process":3,"kind":"get","key":"k","startNs":30,"endNs":40,"outcome":"done","version":0}
@@ -111,15 +112,15 @@ class HistoryFormatTest {
 
     @ParameterizedTest
     @EnumSource
-    void ednKeepsWhatTheVerdictStandsOn(Form form) throws IOException {
+    void ednRoundTripPreservesEverythingButLogPositions(ResponseMetadata form) throws IOException {
         for (int seed = 0; seed < 200; seed++) {
-            Histories from = new Histories(seed, seed % 3, form);
-            List<Operation> history = from.good("k", 20, 300, 20);
-            history = seed % 2 == 0 ? history : from.mutated(from.mutated(history));
+            HistoryGenerator generator = new HistoryGenerator(seed, seed % 3, form);
+            List<Operation> history = generator.generateLinearizable("k", 20, 300, 20);
+            history = seed % 2 == 0 ? history : generator.mutate(generator.mutate(history));
             List<Operation> expected = new ArrayList<>();
             history.forEach(op -> expected.add(op.at(Operation.NO_GROUP, Operation.NO_INDEX)));
             List<Operation> read = new ArrayList<>(
-                    read(written(new History(history), HistoryFormat.EDN)).operations());
+                    read(serialize(new History(history), HistoryFormat.EDN)).operations());
             expected.sort(Comparator.comparingInt(Operation::process));
             read.sort(Comparator.comparingInt(Operation::process));
             assertThat(read).isEqualTo(expected);
@@ -127,8 +128,8 @@ class HistoryFormatTest {
     }
 
     @Test
-    void aProcessThatGoesOnAfterAnUnknownOutcomeIsAnotherInEdn() throws IOException {
-        String text = written(
+    void ednRenumbersProcessThatContinuesAfterUnknownOutcome() throws IOException {
+        String text = serialize(
                 new History(List.of(
                         Call.append(0, "k", "7", 10).unknown(),
                         Call.put(0, "k", "a b", 20).written(30, 4),
@@ -146,14 +147,14 @@ class HistoryFormatTest {
     }
 
     @Test
-    void nothingIsAnEmptyHistory() throws IOException {
+    void emptyInputYieldsEmptyHistory() throws IOException {
         assertThat(read("").operations()).isEmpty();
         assertThat(read(" \n").operations()).isEmpty();
         assertThat(read("[]").operations()).isEmpty();
     }
 
     @Test
-    void aLongTextIsReadInPieces() throws IOException {
+    void errorPositionIsCorrectForInputLongerThanBuffer() throws IOException {
         String text = "{:process 0 :type :invoke :f :write :value \"" + "x".repeat(20_000) + "\"}\n  {:process x";
         assertThatThrownBy(() -> read(text)).hasMessage("line 2, column 3: this is never closed by '}'");
     }
@@ -183,14 +184,14 @@ class HistoryFormatTest {
                     {"kind":"cas","argument":"a"}                   | line 1, column 1: either 'expectedVersion' or 'expectedValue' is needed in a cas, and allowed only there
                     {"kind":"get","key":3,"startNs":1,"process":1}  | line 1, column 1: the field 'key' must be a string
                     """)
-    void whatIsNoHistoryIsRefusedWithItsPlace(String text, String message) {
+    void malformedInputIsRejectedWithLineAndColumn(String text, String message) {
         assertThatThrownBy(() -> read(text))
                 .isInstanceOf(HistoryFormatException.class)
                 .hasMessage(message);
     }
 
     @Test
-    void answersThatMakeNoSenseAreRefused() {
+    void inconsistentResponsesAreRejected() {
         String put =
                 "{\"process\":1,\"kind\":\"put\",\"key\":\"k\",\"argument\":\"a\",\"startNs\":5,\"outcome\":\"done\",";
         assertThatThrownBy(() -> read(put + "\"endNs\":4}"))
@@ -203,14 +204,14 @@ class HistoryFormatTest {
     }
 
     @Test
-    void twoCallsOfOneProcessAtATimeAreRefused() {
+    void overlappingInvocationsOfOneProcessAreRejected() {
         String call = "{:process 3 :type :invoke :f :read :value nil}\n";
         assertThatThrownBy(() -> read(call + call))
                 .hasMessage("line 2, column 1: process 3 starts a new call before its call in line 1 is answered");
     }
 
     @Test
-    void formsInFormsHaveALimit() {
+    void ednNestingDepthIsLimited() {
         assertThatThrownBy(() -> read("[".repeat(100_000))).hasMessageContaining("more than 32 nested");
     }
 }

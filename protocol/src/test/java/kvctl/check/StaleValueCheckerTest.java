@@ -13,10 +13,10 @@ import org.junit.jupiter.params.provider.EnumSource;
  * finish.
  */
 class StaleValueCheckerTest {
-    private static final long FEW_STEPS = 20_000;
+    private static final long MAX_STEPS = 20_000;
 
     /** The kind of writes that the clients perform on the single key. */
-    private enum Clients {
+    private enum Workload {
         /** Puts of unique values. */
         PUT,
         /** Appends, as in the key-value service of many university courses. */
@@ -27,22 +27,24 @@ class StaleValueCheckerTest {
 
     @ParameterizedTest
     @EnumSource
-    void aStoreThatForgetsEverythingInACrashIsConvicted(Clients clients) {
+    void detectsStoreThatLosesAllDataInCrash(Workload workload) {
         for (int seed = 0; seed < 20; seed++) {
-            Verdict verdict = Linearizability.check(new History(crashed(clients, seed, true)), FEW_STEPS);
+            Verdict verdict =
+                    Linearizability.check(new History(generateHistoryWithCrash(workload, seed, true)), MAX_STEPS);
             assertThat(verdict.kind())
-                    .as("%s, seed %d: %s", clients, seed, verdict)
+                    .as("%s, seed %d: %s", workload, seed, verdict)
                     .isEqualTo(Verdict.Kind.VIOLATED);
         }
     }
 
     @ParameterizedTest
     @EnumSource
-    void aStoreThatForgetsNothingIsNot(Clients clients) {
+    void storeThatKeepsItsDataInCrashHasNoViolation(Workload workload) {
         for (int seed = 0; seed < 20; seed++) {
-            Verdict verdict = Linearizability.check(new History(crashed(clients, seed, false)), FEW_STEPS);
+            Verdict verdict =
+                    Linearizability.check(new History(generateHistoryWithCrash(workload, seed, false)), MAX_STEPS);
             assertThat(verdict.kind())
-                    .as("%s, seed %d: %s", clients, seed, verdict)
+                    .as("%s, seed %d: %s", workload, seed, verdict)
                     .isNotEqualTo(Verdict.Kind.VIOLATED);
         }
     }
@@ -51,33 +53,33 @@ class StaleValueCheckerTest {
      * Generates the history of a store that crashes partway through. Operations during the outage have unknown
      * outcomes, and their clients continue as new processes.
      */
-    private static List<Operation> crashed(Clients clients, int seed, boolean forgets) {
+    private static List<Operation> generateHistoryWithCrash(Workload workload, int seed, boolean losesData) {
         SplittableRandom random = new SplittableRandom(seed);
         List<Operation> history = new ArrayList<>();
         String value = null;
         for (int i = 0; i < 200; i++) {
             long nowNs = 1000 + i * 100L;
             boolean isDown = i >= 80 && i < 120;
-            value = forgets && i == 80 ? null : value;
+            value = losesData && i == 80 ? null : value;
             long startNs = nowNs - random.nextInt(300);
             long endNs = nowNs + random.nextInt(300);
-            String argument = clients == Clients.CAS ? "" + random.nextInt(5) : i + ";";
+            String argument = workload == Workload.CAS ? "" + random.nextInt(5) : i + ";";
             // Force a read after the outage, to reveal which data survived.
-            boolean tells = i == (clients == Clients.APPEND ? 123 : 120);
-            if (tells || random.nextBoolean()) {
+            boolean isForcedRead = i == (workload == Workload.APPEND ? 123 : 120);
+            if (isForcedRead || random.nextBoolean()) {
                 Call get = Call.get(i, "k", startNs);
                 history.add(isDown ? get.unknown() : get.read(endNs, value, Operation.NOT_TOLD));
                 continue;
             }
-            boolean expects = clients == Clients.CAS && value != null && random.nextBoolean();
-            Call write = expects
+            boolean isCas = workload == Workload.CAS && value != null && random.nextBoolean();
+            Call write = isCas
                     ? Call.casValue(i, "k", value, argument, startNs)
-                    : clients == Clients.APPEND
+                    : workload == Workload.APPEND
                             ? Call.append(i, "k", argument, startNs)
                             : Call.put(i, "k", argument, startNs);
             history.add(isDown ? write.unknown() : write.written(endNs, Operation.NOT_TOLD));
             if (!isDown) {
-                value = clients == Clients.APPEND && value != null ? value + argument : argument;
+                value = workload == Workload.APPEND && value != null ? value + argument : argument;
             }
         }
         return history;

@@ -14,7 +14,7 @@ class StalenessTest {
 
     private final Operation a = Call.put(1, "k", "a", 0).written(10 * MS, 1);
     private final Operation b = Call.append(2, "k", "b", 20 * MS).written(30 * MS, 2);
-    private final Operation gone = Call.delete(2, "k", 40 * MS).written(50 * MS, 5);
+    private final Operation delete = Call.delete(2, "k", 40 * MS).written(50 * MS, 5);
 
     private static Verdict check(long maxAgeMs, Operation... operations) {
         return Staleness.check(new History(List.of(operations)), maxAgeMs, Budget.USUAL, MinimumLoad.ANY);
@@ -24,7 +24,7 @@ class StalenessTest {
         assertThat(verdict.kind()).as("%s", verdict).isEqualTo(Verdict.Kind.OK);
     }
 
-    private static void assertBad(Verdict verdict, String reason) {
+    private static void assertViolation(Verdict verdict, String reason) {
         assertThat(verdict.kind()).isEqualTo(Verdict.Kind.VIOLATED);
         assertThat(verdict.reason()).startsWith(reason);
         assertThat(verdict.window()).isNotEmpty();
@@ -35,94 +35,96 @@ class StalenessTest {
     }
 
     @Test
-    void anOldValueIsNoViolationUnlessThereIsABound() {
-        assertOk(check(0, a, b, gone, read(3, 900, "a", 1)));
-        assertThat(Linearizability.check(new History(List.of(a, b, gone, read(3, 900, "a", 1))))
+    void oldValueIsAllowedWithoutStalenessBound() {
+        assertOk(check(0, a, b, delete, read(3, 900, "a", 1)));
+        assertThat(Linearizability.check(new History(List.of(a, b, delete, read(3, 900, "a", 1))))
                         .kind())
                 .isEqualTo(Verdict.Kind.VIOLATED);
-        assertBad(check(500, a, b, read(3, 900, "a", 1)), "a write that is older than the limit");
+        assertViolation(check(500, a, b, read(3, 900, "a", 1)), "a write that is older than the limit");
     }
 
     @Test
-    void theBoundCountsFromTheWritersAnswerToTheReadersCall() {
+    void stalenessIsMeasuredFromWriteResponseToReadInvocation() {
         assertOk(check(500, a, b, read(3, 530, "a", 1)));
-        assertBad(check(500, a, b, read(3, 531, "a", 1)), "a write that is older than the limit");
+        assertViolation(check(500, a, b, read(3, 531, "a", 1)), "a write that is older than the limit");
         assertOk(check(500, a, b, read(3, 900, "ab", 2)));
-        assertOk(check(500, a, b, gone, read(3, 549, "ab", 2)));
-        assertBad(check(500, a, b, gone, read(3, 551, "ab", 2)), "a write that is older than the limit");
-        assertOk(check(500, a, b, gone, read(3, 900, null, 0)));
-        assertBad(check(500, a, b, read(3, 900, null, 0)), "a write that is older than the limit");
+        assertOk(check(500, a, b, delete, read(3, 549, "ab", 2)));
+        assertViolation(check(500, a, b, delete, read(3, 551, "ab", 2)), "a write that is older than the limit");
+        assertOk(check(500, a, b, delete, read(3, 900, null, 0)));
+        assertViolation(check(500, a, b, read(3, 900, null, 0)), "a write that is older than the limit");
     }
 
     @Test
-    void C10_nobodyGoesBackBehindWhatHeSawOrWrote() {
-        assertBad(
+    void C10_clientNeverReadsOlderVersionThanItReadOrWrote() {
+        assertViolation(
                 check(0, a, b, read(3, 40, "ab", 2), read(3, 50, "a", 1)),
                 "a client read an older version after a " + "newer one");
         assertOk(check(0, a, b, read(3, 40, "ab", 2), read(4, 50, "a", 1)));
-        assertBad(check(0, a, b, read(2, 60, "a", 1)), "a client read an older version after a newer one");
-        assertBad(
+        assertViolation(check(0, a, b, read(2, 60, "a", 1)), "a client read an older version after a newer one");
+        assertViolation(
                 check(0, a, b, read(3, 40, "ab", 2), read(3, 50, null, 0)),
                 "a client read an older version after a " + "newer one");
-        Operation refused = Call.cas(3, "k", 7, "x", 35 * MS).unchanged(36 * MS, 2);
-        assertBad(check(0, a, b, refused, read(3, 40, "a", 1)), "a client read an older version after a newer one");
+        Operation failedCas = Call.cas(3, "k", 7, "x", 35 * MS).unchanged(36 * MS, 2);
+        assertViolation(
+                check(0, a, b, failedCas, read(3, 40, "a", 1)), "a client read an older version after a newer one");
     }
 
     @Test
-    void aMissingKeyIsAsOldAsTheFirstDeleteThatExplainsIt() {
+    void missingKeyReadIsAttributedToEarliestPossibleDelete() {
         Operation again = Call.put(1, "k", "c", 60 * MS).written(70 * MS, 6);
-        Operation goneAgain = Call.delete(1, "k", 80 * MS).written(90 * MS, 8);
+        Operation deleteAgain = Call.delete(1, "k", 80 * MS).written(90 * MS, 8);
         Operation before = read(3, 90, "ab", 2);
-        assertOk(check(0, a, b, gone, again, goneAgain, before, read(3, 96, null, 0), read(3, 105, "c", 6)));
+        assertOk(check(0, a, b, delete, again, deleteAgain, before, read(3, 96, null, 0), read(3, 105, "c", 6)));
         assertOk(check(0, a, b, read(3, 95, null, 0), read(3, 105, "a", 1)));
-        assertBad(
-                check(0, a, b, gone, read(3, 60, "ab", 2), read(3, 70, null, 0), read(3, 80, "ab", 2)),
+        assertViolation(
+                check(0, a, b, delete, read(3, 60, "ab", 2), read(3, 70, null, 0), read(3, 80, "ab", 2)),
                 "a client read an older version after a newer one");
-        Operation lost = Call.delete(4, "k", 60 * MS).unknown();
-        assertOk(check(0, a, b, lost, read(3, 70, "ab", 2), read(3, 80, null, 0)));
+        Operation indeterminate = Call.delete(4, "k", 60 * MS).unknown();
+        assertOk(check(0, a, b, indeterminate, read(3, 70, "ab", 2), read(3, 80, null, 0)));
     }
 
     /** A delete with an unknown outcome may have removed the key, even if another client deletes it again later. */
     @Test
-    void aMissingKeyMayBeThatOfADeleteWithoutAnAnswer() {
-        Operation lost = Call.delete(4, "k", 60 * MS).unknown();
+    void missingKeyMayResultFromIndeterminateDelete() {
+        Operation indeterminate = Call.delete(4, "k", 60 * MS).unknown();
         Operation later = Call.delete(1, "k", 900 * MS).written(910 * MS, 8);
-        assertOk(check(500, a, b, lost, read(3, 600, null, 0), later));
-        assertBad(check(500, a, b, read(3, 600, null, 0), later), "a write that is older than the limit");
+        assertOk(check(500, a, b, indeterminate, read(3, 600, null, 0), later));
+        assertViolation(check(500, a, b, read(3, 600, null, 0), later), "a write that is older than the limit");
     }
 
     @Test
-    void whatWasReadMustHaveBeenThere() {
-        assertBad(
+    void everyValueReadMustHaveBeenWritten() {
+        assertViolation(
                 check(0, a, b, read(3, 40, "x", 1)), "the value that was read is not the one that this version holds");
-        assertBad(
+        assertViolation(
                 check(0, a, b, read(3, 40, "xb", 2)),
                 "the value that was read is not the one that this version " + "holds");
-        assertBad(check(0, a, b, read(3, 40, "x", 3)), "nobody wrote version 3");
-        assertBad(
-                check(0, a, b, gone, read(3, 40, "ab", 5)),
+        assertViolation(check(0, a, b, read(3, 40, "x", 3)), "nobody wrote version 3");
+        assertViolation(
+                check(0, a, b, delete, read(3, 40, "ab", 5)),
                 "the value that was read is not the one that this " + "version holds");
-        Operation lost = Call.put(4, "k", "x", 35 * MS).unknown();
-        assertOk(check(0, a, b, lost, read(3, 40, "x", 3)));
-        assertBad(check(0, a, b, lost, read(3, 40, "y", 3)), "nobody wrote the value that was read");
-        assertBad(check(0, a, b, read(3, 4, "ab", 2)), "the value was read before it was written");
-        assertBad(check(0, a, Call.put(2, "k", "b", 0).written(5, 1)), "two writes got the same version");
+        Operation indeterminate = Call.put(4, "k", "x", 35 * MS).unknown();
+        assertOk(check(0, a, b, indeterminate, read(3, 40, "x", 3)));
+        assertViolation(check(0, a, b, indeterminate, read(3, 40, "y", 3)), "nobody wrote the value that was read");
+        assertViolation(check(0, a, b, read(3, 4, "ab", 2)), "the value was read before it was written");
+        assertViolation(check(0, a, Call.put(2, "k", "b", 0).written(5, 1)), "two writes got the same version");
     }
 
     @Test
-    void writesAreLinearizableAmongThemselves() {
+    void writesMustStillBeLinearizable() {
         Operation late = Call.put(2, "k", "b", 20 * MS).written(30 * MS, 1);
         Operation early = Call.put(1, "k", "a", 0).written(10 * MS, 2);
         assertThat(check(0, late, early).kind()).isEqualTo(Verdict.Kind.VIOLATED);
     }
 
     @Test
-    void withoutVersionsOrWithTooLittleLoadNothingIsDecided() {
+    void verdictIsUnknownWithoutVersionsOrEnoughLoad() {
         assertThat(check(0, Call.get(1, "k", 0).read(1, null, NOT_TOLD)).kind()).isEqualTo(Verdict.Kind.UNKNOWN);
-        Verdict few = Staleness.check(new History(List.of(a)), 0, Budget.USUAL, new MinimumLoad(1, 0, 0, List.of(), 0));
-        assertThat(few.kind()).isEqualTo(Verdict.Kind.UNKNOWN);
-        assertThat(few.reason()).contains("not enough load");
-        assertThat(few.counts().keys()).isEqualTo(1);
+        Verdict verdict =
+                Staleness.check(new History(List.of(a)), 0, Budget.USUAL, new MinimumLoad(1, 0, 0, List.of(), 0));
+        assertThat(verdict.kind()).isEqualTo(Verdict.Kind.UNKNOWN);
+        assertThat(verdict.reason()).contains("not enough load");
+        assertThat(verdict.counts().keys()).isEqualTo(1);
     }
 
     /**
@@ -130,20 +132,20 @@ class StalenessTest {
      * return a value that is too old or not yet written.
      */
     @Test
-    void C10_oneWrongReadOfManyIsFound() {
+    void C10_detectsSingleInvalidReadInLongHistory() {
         for (int seed = 0; seed < 200; seed++) {
             SplittableRandom random = new SplittableRandom(seed);
-            List<Operation> good = history(random, 400);
-            Verdict verdict = check(300, good.toArray(Operation[]::new));
+            List<Operation> valid = generateHistory(random, 400);
+            Verdict verdict = check(300, valid.toArray(Operation[]::new));
             assertThat(verdict.kind()).as("seed %d: %s", seed, verdict).isEqualTo(Verdict.Kind.OK);
-            assertThat(check(300, mutated(good, random).toArray(Operation[]::new))
+            assertThat(check(300, corruptOneRead(valid, random).toArray(Operation[]::new))
                             .kind())
                     .as("seed %d, mutated", seed)
                     .isEqualTo(Verdict.Kind.VIOLATED);
         }
     }
 
-    private static List<Operation> history(SplittableRandom random, int count) {
+    private static List<Operation> generateHistory(SplittableRandom random, int count) {
         List<Operation> history = new ArrayList<>();
         List<Operation> writes = new ArrayList<>();
         long[] seen = new long[5];
@@ -157,10 +159,10 @@ class StalenessTest {
                 seen[process] = writes.size();
             } else {
                 long fromMs = atMs - 300;
-                long least = writes.stream()
+                long minVersion = writes.stream()
                         .filter(write -> write.endNs() < fromMs * MS)
                         .count();
-                long version = random.nextLong(Math.max(1, Math.max(least, seen[process])), writes.size() + 1);
+                long version = random.nextLong(Math.max(1, Math.max(minVersion, seen[process])), writes.size() + 1);
                 history.add(read(process, atMs, writes.get((int) version - 1).argument(), version));
                 seen[process] = version;
             }
@@ -172,15 +174,15 @@ class StalenessTest {
      * Returns a copy of the history in which either the last read returns the first version, or the first read returns
      * the last version, which has not been written yet.
      */
-    private static List<Operation> mutated(List<Operation> good, SplittableRandom random) {
-        List<Operation> copy = new ArrayList<>(good);
-        Operation first = good.get(0);
+    private static List<Operation> corruptOneRead(List<Operation> valid, SplittableRandom random) {
+        List<Operation> copy = new ArrayList<>(valid);
+        Operation first = valid.get(0);
         boolean future = random.nextBoolean();
-        for (int i = future ? 1 : good.size() - 1; ; i += future ? 1 : -1) {
-            Operation op = good.get(i);
-            if (!op.write()) {
-                Operation last = good.stream()
-                        .filter(Operation::write)
+        for (int i = future ? 1 : valid.size() - 1; ; i += future ? 1 : -1) {
+            Operation op = valid.get(i);
+            if (!op.isWrite()) {
+                Operation last = valid.stream()
+                        .filter(Operation::isWrite)
                         .reduce((one, other) -> other)
                         .orElseThrow();
                 Operation other = future ? last : first;

@@ -18,19 +18,19 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the transaction checker against a brute-force checker, and with histories that each exercise one guarantee. */
 class TxnCheckTest {
-    private static final long MS = TxnStore.MS;
-    private static final TxnHistory.Clocks EXACT = new TxnHistory.Clocks(0, 0, List.of());
-    private static final byte[] A = TxnOperation.bytes("{t}a");
-    private static final byte[] B = TxnOperation.bytes("{t}b");
-    private static final byte[] X = TxnOperation.bytes("x");
-    private static final byte[] Y = TxnOperation.bytes("y");
+    private static final long MS = ReferenceTxnStore.MS;
+    private static final TxnHistory.Clocks EXACT_CLOCKS = new TxnHistory.Clocks(0, 0, List.of());
+    private static final byte[] A = TxnOperation.toBytes("{t}a");
+    private static final byte[] B = TxnOperation.toBytes("{t}b");
+    private static final byte[] X = TxnOperation.toBytes("x");
+    private static final byte[] Y = TxnOperation.toBytes("y");
 
     private static TxnCheck.Finding check(TxnHistory.Clocks clocks, List<TxnOperation> operations) {
         return TxnCheck.check(new TxnHistory(operations, clocks), Budget.USUAL, MinimumLoad.ANY);
     }
 
     private static boolean isOk(TxnOperation... operations) {
-        return check(EXACT, List.of(operations)).verdict().kind() == Verdict.Kind.OK;
+        return check(EXACT_CLOCKS, List.of(operations)).verdict().kind() == Verdict.Kind.OK;
     }
 
     private static TxnOperation commit(long atMs, Txn txn, long version, long sum) {
@@ -42,46 +42,46 @@ class TxnCheckTest {
         return new TxnOperation(2, null, txn, atMs * MS, Operation.OPEN, Answer.of(Outcome.UNKNOWN));
     }
 
-    private static TxnOperation get(long atMs, byte[] key, String value, long version, long leftMs) {
-        Answer answer = new Answer(Outcome.READ, value, version, leftMs);
+    private static TxnOperation get(long atMs, byte[] key, String value, long version, long remainingTtlMs) {
+        Answer answer = new Answer(Outcome.READ, value, version, remainingTtlMs);
         return new TxnOperation(3, TxnOperation.text(key), null, atMs * MS, (atMs + 1) * MS, answer);
     }
 
     @Test
-    void itAgreesWithBruteForceOnSmallHistories() {
+    void agreesWithBruteForceOnSmallHistories() {
         int violated = 0;
         for (int seed = 0; seed < 10_000; seed++) {
-            List<TxnOperation> history = TxnStore.history(seed, 2 + seed % 6, 5);
+            List<TxnOperation> history = ReferenceTxnStore.generateHistory(seed, 2 + seed % 6, 5);
             if (seed % 4 == 0) {
-                assertThat(check(EXACT, history).verdict().kind())
+                assertThat(check(EXACT_CLOCKS, history).verdict().kind())
                         .as("seed %d, which a store has run: %s", seed, history)
                         .isEqualTo(Verdict.Kind.OK);
             }
-            history = TxnStore.damaged(seed, history);
-            boolean isExplained = TxnStore.explains(history);
-            assertThat(check(EXACT, history).verdict().kind())
+            history = ReferenceTxnStore.mutate(seed, history);
+            boolean isLinearizable = ReferenceTxnStore.isLinearizable(history);
+            assertThat(check(EXACT_CLOCKS, history).verdict().kind())
                     .as("seed %d: %s", seed, history)
-                    .isEqualTo(isExplained ? Verdict.Kind.OK : Verdict.Kind.VIOLATED);
-            violated += isExplained ? 0 : 1;
+                    .isEqualTo(isLinearizable ? Verdict.Kind.OK : Verdict.Kind.VIOLATED);
+            violated += isLinearizable ? 0 : 1;
         }
         assertThat(violated).isBetween(2_000, 8_000);
     }
 
     @Test
-    void aLongHistoryWithUnknownOutcomesIsDecidedEitherWay() {
-        List<TxnOperation> history = new ArrayList<>(TxnStore.history(1, 5_000, 300));
+    void decidesLongValidAndInvalidHistoriesWithUnknownOutcomes() {
+        List<TxnOperation> history = new ArrayList<>(ReferenceTxnStore.generateHistory(1, 5_000, 300));
         assertThat(history).filteredOn(op -> op.outcome() == Outcome.UNKNOWN).hasSizeGreaterThan(8);
-        assertThat(check(EXACT, history).verdict().kind()).isEqualTo(Verdict.Kind.OK);
+        assertThat(check(EXACT_CLOCKS, history).verdict().kind()).isEqualTo(Verdict.Kind.OK);
         history.add(get(1_000_000, A, "never written", 7, 0));
-        assertThat(check(EXACT, history).verdict().kind()).isEqualTo(Verdict.Kind.VIOLATED);
-        Verdict givenUp = TxnCheck.check(new TxnHistory(history, EXACT), Budget.steps(100), MinimumLoad.ANY)
+        assertThat(check(EXACT_CLOCKS, history).verdict().kind()).isEqualTo(Verdict.Kind.VIOLATED);
+        Verdict exhausted = TxnCheck.check(new TxnHistory(history, EXACT_CLOCKS), Budget.steps(100), MinimumLoad.ANY)
                 .verdict();
-        assertThat(givenUp.kind()).isEqualTo(Verdict.Kind.UNKNOWN);
-        assertThat(givenUp.reason()).startsWith("gave up '{t}'");
+        assertThat(exhausted.kind()).isEqualTo(Verdict.Kind.UNKNOWN);
+        assertThat(exhausted.reason()).startsWith("gave up '{t}'");
     }
 
     @Test
-    void aTtlUpdateThatChangesNothingMayReportTheVersionOfItsKey() {
+    void noOpTtlUpdateMayReportCurrentKeyVersion() {
         TxnOperation putA = commit(0, Txn.of(Write.put(A, X)), 2, 0);
         TxnOperation putB = commit(10, Txn.of(Write.put(B, X)), 3, 0);
         assertThat(isOk(putA, putB, commit(20, Txn.of(Write.persist(A)), 2, 0))).isTrue();
@@ -91,7 +91,7 @@ class TxnCheckTest {
     }
 
     @Test
-    void aKeyMayGoWhenItsTimeHasComeAndNotBeforeAndNeverComesBack() {
+    void keyMayExpireOnlyAfterItsTtlAndNeverReappears() {
         TxnOperation put = commit(0, Txn.of(Write.put(A, X, 100)), 1, 0);
         assertThat(isOk(put, get(99, A, null, 0, 0))).isTrue();
         assertThat(isOk(put, get(98, A, null, 0, 0))).isFalse();
@@ -104,7 +104,7 @@ class TxnCheckTest {
     }
 
     @Test
-    void aNewEndTakesAVersionUnlessItMayBeTheOldOne() {
+    void settingTtlRequiresNewVersionUnlessExpiryMayBeUnchanged() {
         TxnOperation sameVersion = commit(10, Txn.of(Write.expire(A, 90)), 1, 0);
         assertThat(isOk(commit(0, Txn.of(Write.put(A, X, 100)), 1, 0), sameVersion))
                 .isTrue();
@@ -112,7 +112,7 @@ class TxnCheckTest {
     }
 
     @Test
-    void fastAndJumpingClocksExcuseAsMuchAsTheyGain() {
+    void earlyExpiryIsAllowedUpToClockDriftAndJumps() {
         List<TxnOperation> halfTime = List.of(commit(0, Txn.of(Write.put(A, X, 100)), 1, 0), get(49, A, null, 0, 0));
         List<TxnHistory.Clocks> clocks = List.of(
                 new TxnHistory.Clocks(100, 0, List.of()),
@@ -126,31 +126,35 @@ class TxnCheckTest {
     }
 
     @Test
-    void anUnknownTransactionTakesEffectLaterOrNeverButWholeAndOnce() {
-        TxnOperation lost = unknown(0, Txn.of(Write.put(A, X), Write.incr(B, 2)));
-        assertThat(isOk(lost, get(10, A, null, 0, 0), get(20, B, "2", 4, 0))).isTrue();
-        assertThat(isOk(lost, get(10, A, "x", 4, 0), get(20, B, null, 0, 0))).isFalse();
-        assertThat(isOk(lost, commit(10, Txn.of(Write.incr(B, 1)), 9, 3))).isTrue();
-        assertThat(isOk(lost, commit(10, Txn.of(Write.incr(B, 1)), 9, 5))).isFalse();
+    void indeterminateTransactionAppliesAtomicallyAtMostOnce() {
+        TxnOperation indeterminate = unknown(0, Txn.of(Write.put(A, X), Write.incr(B, 2)));
+        assertThat(isOk(indeterminate, get(10, A, null, 0, 0), get(20, B, "2", 4, 0)))
+                .isTrue();
+        assertThat(isOk(indeterminate, get(10, A, "x", 4, 0), get(20, B, null, 0, 0)))
+                .isFalse();
+        assertThat(isOk(indeterminate, commit(10, Txn.of(Write.incr(B, 1)), 9, 3)))
+                .isTrue();
+        assertThat(isOk(indeterminate, commit(10, Txn.of(Write.incr(B, 1)), 9, 5)))
+                .isFalse();
     }
 
     @Test
-    void aLockThatIsTakenTwiceIsShownWithItsHolder() {
+    void lockAcquiredTwiceIsReportedWithItsHolder() {
         TxnOperation first = commit(0, Txn.when(Condition.absent(A)).then(Write.put(A, X, 100)), 1, 0);
         TxnOperation second = commit(59, Txn.when(Condition.absent(A)).then(Write.put(A, Y, 100)), 3, 0);
-        TxnCheck.Finding found = check(EXACT, List.of(first, second));
-        assertThat(found.verdict().key()).isEqualTo("{t}");
-        assertThat(found.verdict().reason())
+        TxnCheck.Finding finding = check(EXACT_CLOCKS, List.of(first, second));
+        assertThat(finding.verdict().key()).isEqualTo("{t}");
+        assertThat(finding.verdict().reason())
                 .isEqualTo(
                         "the 2 answers on '{t}' fit in no order: after 1 of them, a is \"x\" v1 for at least 40 ms more,"
                                 + " and this answer is impossible: p1 if a is missing: put a \"y\" for 100 ms -> v3 [59000000..60000000]");
-        assertThat(found.seen()).containsExactly(first, second);
+        assertThat(finding.seen()).containsExactly(first, second);
     }
 
     @Test
-    void aHistoryComesBackFromItsFile() throws IOException {
+    void historyRoundTripsThroughJson() throws IOException {
         TxnHistory.Clocks clocks = new TxnHistory.Clocks(1, 10, List.of(new TxnHistory.Jump(-5, 7, 200)));
-        TxnHistory history = new TxnHistory(TxnStore.history(2, 300, 10), clocks);
+        TxnHistory history = new TxnHistory(ReferenceTxnStore.generateHistory(2, 300, 10), clocks);
         StringBuilder text = new StringBuilder();
         history.write(text);
         TxnHistory read = read(text.toString());
@@ -159,7 +163,7 @@ class TxnCheckTest {
     }
 
     @Test
-    void aDamagedFileIsRefusedWithItsLine() {
+    void malformedFileIsRejectedWithLineNumber() {
         String head = "{\"txnHistory\":1,\"fastPercent\":0,\"slackMs\":0}\n{\"process\":1,\"startNs\":1,\"endNs\":2,";
         String put = "[\"put\",\"{t}a\",\"x\",0]";
         for (String rest : List.of(

@@ -26,41 +26,50 @@ class ArgumentCopyTest {
     @TestFactory
     Stream<DynamicTest> requestIsUnaffectedByReusedArguments() {
         return Stream.of(
-                        call("get", client -> client.getAsync(array())),
-                        call("put", client -> client.putAsync(array(), array())),
-                        call("append", client -> client.appendAsync(array(), array())),
-                        call("delete", client -> client.deleteAsync(array())),
-                        call("cas", client -> client.casAsync(array(), 1, array())),
-                        call("txn", client -> client.txnAsync(txn(), null)),
-                        call("watch", client -> client.watch(KeyEvent.Scope.KEY, array(), null)),
-                        call("scan", client -> client.scan(array(), array(), 1).next()),
-                        call("page", client -> client.pageAsync(0, array(), array(), 1)),
-                        call("view", client -> client.viewAsync(0, 0, 0, array())),
-                        call("restore", client -> client.restoreAsync(0, 1, list(row()), null)),
-                        call("cas by value", client -> Programs.cas(client, array(), array(), array())),
-                        call("trace", client -> Ways.send(client, 1, "put", array(), array())),
-                        change("join", () -> new Change.Join(list(new Change.NewGroup("g2", list(1), 1)))),
-                        change("leave", () -> new Change.Leave(list("g1"))),
-                        change("place", () -> new Change.Place(list(new Change.Placed("g1", list(1))))),
-                        change("spread", () -> new Change.Spread(list(1))))
+                        testCase("get", client -> client.getAsync(reusableArray())),
+                        testCase("put", client -> client.putAsync(reusableArray(), reusableArray())),
+                        testCase("append", client -> client.appendAsync(reusableArray(), reusableArray())),
+                        testCase("delete", client -> client.deleteAsync(reusableArray())),
+                        testCase("cas", client -> client.casAsync(reusableArray(), 1, reusableArray())),
+                        testCase("txn", client -> client.txnAsync(createTxn(), null)),
+                        testCase("watch", client -> client.watch(KeyEvent.Scope.KEY, reusableArray(), null)),
+                        testCase(
+                                "scan",
+                                client -> client.scan(reusableArray(), reusableArray(), 1)
+                                        .next()),
+                        testCase("page", client -> client.pageAsync(0, reusableArray(), reusableArray(), 1)),
+                        testCase("view", client -> client.viewAsync(0, 0, 0, reusableArray())),
+                        testCase("restore", client -> client.restoreAsync(0, 1, reusableList(createRow()), null)),
+                        testCase(
+                                "cas by value",
+                                client -> Programs.cas(client, reusableArray(), reusableArray(), reusableArray())),
+                        testCase("trace", client -> Ways.send(client, 1, "put", reusableArray(), reusableArray())),
+                        configChangeTestCase(
+                                "join",
+                                () -> new Change.Join(reusableList(new Change.NewGroup("g2", reusableList(1), 1)))),
+                        configChangeTestCase("leave", () -> new Change.Leave(reusableList("g1"))),
+                        configChangeTestCase(
+                                "place",
+                                () -> new Change.Place(reusableList(new Change.Placed("g1", reusableList(1))))),
+                        configChangeTestCase("spread", () -> new Change.Spread(reusableList(1))))
                 .map(call -> DynamicTest.dynamicTest(
                         call.getKey(),
-                        () -> assertThat(firstRequest(call.getValue(), true))
+                        () -> assertThat(captureFirstRequest(call.getValue(), true))
                                 .usingRecursiveComparison()
-                                .isEqualTo(firstRequest(call.getValue(), false))));
+                                .isEqualTo(captureFirstRequest(call.getValue(), false))));
     }
 
     /** Returns the request that a node receives for the call. */
-    private Request firstRequest(Consumer<KvClient> call, boolean reusesArguments) {
-        ToyCluster cluster = new ToyCluster(1, 1, 2, 3);
+    private Request captureFirstRequest(Consumer<KvClient> call, boolean reusesArguments) {
+        FakeCluster cluster = new FakeCluster(1, 1, 2, 3);
         cluster.addGroup(ShardMap.CONTROLLER, 1, 1, 2, 3);
         List<Request> received = new ArrayList<>();
-        cluster.trouble = (nodeId, request) -> {
+        cluster.interceptor = (nodeId, request) -> {
             if (request instanceof Request.GetMap) {
                 return null;
             }
             received.add(request);
-            return ToyCluster.SILENCE;
+            return FakeCluster.NO_RESPONSE;
         };
         VirtualTransport net = new VirtualTransport(cluster, 1);
         overwrites.clear();
@@ -72,29 +81,30 @@ class ArgumentCopyTest {
         return received.get(0);
     }
 
-    private static Map.Entry<String, Consumer<KvClient>> call(String name, Consumer<KvClient> call) {
+    private static Map.Entry<String, Consumer<KvClient>> testCase(String name, Consumer<KvClient> call) {
         return Map.entry(name, call);
     }
 
-    private static Map.Entry<String, Consumer<KvClient>> change(String name, Supplier<Change> change) {
-        return call(name, client -> client.reconfigureAsync(change.get(), 0, false));
+    private static Map.Entry<String, Consumer<KvClient>> configChangeTestCase(String name, Supplier<Change> change) {
+        return testCase(name, client -> client.reconfigureAsync(change.get(), 0, false));
     }
 
-    private Txn txn() {
-        return Txn.when(Txn.Condition.value(array(), array())).then(Txn.Write.put(array(), array()));
+    private Txn createTxn() {
+        return Txn.when(Txn.Condition.value(reusableArray(), reusableArray()))
+                .then(Txn.Write.put(reusableArray(), reusableArray()));
     }
 
-    private Response.Row row() {
-        return new Response.Row(array(), array(), 1);
+    private Response.Row createRow() {
+        return new Response.Row(reusableArray(), reusableArray(), 1);
     }
 
-    private byte[] array() {
+    private byte[] reusableArray() {
         byte[] array = "original".getBytes(UTF_8);
         overwrites.add(() -> Arrays.fill(array, (byte) 'x'));
         return array;
     }
 
-    private <T> List<T> list(T element) {
+    private <T> List<T> reusableList(T element) {
         List<T> list = new ArrayList<>(List.of(element));
         overwrites.add(list::clear);
         return list;

@@ -19,23 +19,24 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ChaosTest {
     @ParameterizedTest
     @ValueSource(ints = {0, 100, 200, 300, 400, 500, 600, 700, 800, 900})
-    void E9_E10_whatTheClientSaysOfAWriteIsTrue(int firstSeed) {
-        int[] seen = new int[3];
+    void E9_E10_reportedWriteOutcomeMatchesStoredData(int firstSeed) {
+        int[] outcomeCounts = new int[3];
         for (int seed = firstSeed; seed < firstSeed + 30; seed++) {
-            String outcomes = run(seed);
+            String outcomes = runWithSeed(seed);
             for (int i = 0; i < 3; i++) {
                 char wanted = "+-?".charAt(i);
-                seen[i] += (int) outcomes.chars().filter(c -> c == wanted).count();
+                outcomeCounts[i] +=
+                        (int) outcomes.chars().filter(c -> c == wanted).count();
             }
         }
-        assertThat(seen).doesNotContain(0);
+        assertThat(outcomeCounts).doesNotContain(0);
     }
 
     /** Runs one seed and returns one character per append: + for applied, - for not applied and ? for unknown. */
-    static String run(long seed) {
-        ToyCluster cluster = new ToyCluster(2, 1, 2, 3);
+    static String runWithSeed(long seed) {
+        FakeCluster cluster = new FakeCluster(2, 1, 2, 3);
         VirtualTransport net = new VirtualTransport(cluster, seed);
-        SplittableRandom dice = new SplittableRandom(seed ^ 0x5eed);
+        SplittableRandom random = new SplittableRandom(seed ^ 0x5eed);
         KvClient client = KvClient.builder()
                 .endpoints(List.of("127.0.0.1:1002", "127.0.0.1:1003"))
                 .maxInFlight(20)
@@ -47,26 +48,26 @@ class ChaosTest {
             CompletableFuture<Result> append = client.appendAsync(key(i), element.getBytes(UTF_8));
             append.whenComplete((result, e) -> completions.incrementAndGet());
             appends.add(append);
-            trouble(cluster, net, dice);
-            net.runUntil(() -> false, dice.nextInt(100));
+            injectRandomFault(cluster, net, random);
+            net.runUntil(() -> false, random.nextInt(100));
         }
         net.runUntil(() -> completions.get() == appends.size(), 60_000);
         assertThat(completions).as("seed %d", seed).hasValue(appends.size());
 
-        heal(cluster, net);
+        removeAllFaults(cluster, net);
         net.runUntil(() -> false, 10_000); // Let the resumed nodes process their backlogs.
-        String lists = list(net, client, 0) + list(net, client, 1);
+        String lists = readValue(net, client, 0) + readValue(net, client, 1);
         StringBuilder outcomes = new StringBuilder();
         for (int i = 0; i < appends.size(); i++) {
-            int times = (";" + lists).split(";" + i + ";", -1).length - 1;
+            int occurrences = (";" + lists).split(";" + i + ";", -1).length - 1;
             KvException e = failureOf(appends.get(i));
-            String what = "seed " + seed + ", append " + i + ", " + (e == null ? "done" : e.getMessage());
+            String description = "seed " + seed + ", append " + i + ", " + (e == null ? "done" : e.getMessage());
             if (e == null) {
-                assertThat(times).as(what).isEqualTo(1);
+                assertThat(occurrences).as(description).isEqualTo(1);
             } else if (e.outcome() == KvException.Outcome.NOT_APPLIED) {
-                assertThat(times).as(what).isZero();
+                assertThat(occurrences).as(description).isZero();
             } else {
-                assertThat(times).as(what).isLessThanOrEqualTo(1);
+                assertThat(occurrences).as(description).isLessThanOrEqualTo(1);
             }
             outcomes.append(e == null ? '+' : e.outcome() == KvException.Outcome.UNKNOWN ? '?' : '-');
         }
@@ -74,28 +75,28 @@ class ChaosTest {
         return outcomes.toString();
     }
 
-    private static void trouble(ToyCluster cluster, VirtualTransport net, SplittableRandom dice) {
-        VirtualTransport.Node node = net.node(1 + dice.nextInt(3));
-        switch (dice.nextInt(30)) {
-            case 0, 1 -> cluster.leaderId = dice.nextInt(4);
+    private static void injectRandomFault(FakeCluster cluster, VirtualTransport net, SplittableRandom random) {
+        VirtualTransport.Node node = net.node(1 + random.nextInt(3));
+        switch (random.nextInt(30)) {
+            case 0, 1 -> cluster.leaderId = random.nextInt(4);
             case 2 -> net.kill(node);
             case 3 -> node.down = false;
             case 4 -> node.paused = !node.down;
             case 5, 6 -> net.resume(node);
-            case 7, 8 -> net.cut(node);
-            case 9 -> cluster.loseAnswers = true;
-            case 10, 11 -> cluster.loseAnswers = false;
-            case 12 -> refuseSometimes(cluster, dice.nextInt(1000));
-            case 13, 14 -> cluster.trouble = (nodeId, request) -> null;
-            case 15 -> net.delayMaxMs = 1 + dice.nextInt(600);
-            case 16, 17 -> net.delayMaxMs = 3;
-            case 18 -> cluster.floorMs = net.epochMs() - dice.nextInt(20_000);
+            case 7, 8 -> net.dropConnections(node);
+            case 9 -> cluster.dropResponses = true;
+            case 10, 11 -> cluster.dropResponses = false;
+            case 12 -> rejectRequestsRandomly(cluster, random.nextInt(1000));
+            case 13, 14 -> cluster.interceptor = (nodeId, request) -> null;
+            case 15 -> net.maxDelayMs = 1 + random.nextInt(600);
+            case 16, 17 -> net.maxDelayMs = 3;
+            case 18 -> cluster.sessionEvictionFloorMs = net.epochMs() - random.nextInt(20_000);
             default -> {}
         }
     }
 
-    private static void refuseSometimes(ToyCluster cluster, int seed) {
-        SplittableRandom dice = new SplittableRandom(seed);
+    private static void rejectRequestsRandomly(FakeCluster cluster, int seed) {
+        SplittableRandom random = new SplittableRandom(seed);
         Response.Code[] codes = {
             Response.Code.BUSY,
             Response.Code.EXPIRED,
@@ -103,25 +104,25 @@ class ChaosTest {
             Response.Code.LOST_LEADERSHIP,
             Response.Code.WRONG_GROUP
         };
-        cluster.trouble = (nodeId, request) -> dice.nextInt(3) > 0
+        cluster.interceptor = (nodeId, request) -> random.nextInt(3) > 0
                 ? null
-                : dice.nextInt(4) == 0
-                        ? ToyCluster.SILENCE
-                        : new Response.Refused(codes[dice.nextInt(codes.length)], "by chance", 0);
+                : random.nextInt(4) == 0
+                        ? FakeCluster.NO_RESPONSE
+                        : new Response.Refused(codes[random.nextInt(codes.length)], "by chance", 0);
     }
 
-    private static void heal(ToyCluster cluster, VirtualTransport net) {
-        cluster.trouble = (nodeId, request) -> null;
-        cluster.loseAnswers = false;
+    private static void removeAllFaults(FakeCluster cluster, VirtualTransport net) {
+        cluster.interceptor = (nodeId, request) -> null;
+        cluster.dropResponses = false;
         cluster.leaderId = 1;
-        net.delayMaxMs = 3;
+        net.maxDelayMs = 3;
         for (int nodeId = 1; nodeId <= 3; nodeId++) {
             net.node(nodeId).down = false;
             net.resume(net.node(nodeId));
         }
     }
 
-    private static String list(VirtualTransport net, KvClient client, int i) {
+    private static String readValue(VirtualTransport net, KvClient client, int i) {
         CompletableFuture<Result> get = client.getAsync(key(i));
         net.runUntil(get::isDone, 60_000);
         byte[] value = get.join().value();

@@ -18,39 +18,39 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the client's routing, retries, sessions and error reporting against a fake cluster in virtual time. */
 class KvClientTest {
-    private final ToyCluster cluster = new ToyCluster(4, 1, 2, 3);
+    private final FakeCluster cluster = new FakeCluster(4, 1, 2, 3);
     private final VirtualTransport net = new VirtualTransport(cluster, 1);
     private final KvClient client = KvClient.builder()
             .endpoints(List.of("127.0.0.1:1001", "127.0.0.1:1002", "127.0.0.1:1003"))
             .build(net);
 
     @Test
-    void aLeaderThatMovedIsFoundByTheHint() {
-        net.result(client.putAsync(b("a"), b("1")));
+    void newLeaderIsFoundThroughLeaderHint() {
+        net.awaitResult(client.putAsync(utf8("a"), utf8("1")));
         cluster.leaderId = 3;
-        int before = net.sent;
-        assertThat(net.result(client.getAsync(b("a"))).node()).isEqualTo("n3");
-        assertThat(net.sent - before).isEqualTo(2);
-        assertThat(net.result(client.getAsync(b("a"))).attempts()).isEqualTo(1);
+        int before = net.sentRequests;
+        assertThat(net.awaitResult(client.getAsync(utf8("a"))).node()).isEqualTo("n3");
+        assertThat(net.sentRequests - before).isEqualTo(2);
+        assertThat(net.awaitResult(client.getAsync(utf8("a"))).attempts()).isEqualTo(1);
     }
 
     @Test
     void scanLosesNoRowsWhenAPageFails() {
         for (int i = 0; i < 600; i++) {
-            net.result(client.putAsync(b("{a}" + i), b("1")));
+            net.awaitResult(client.putAsync(utf8("{a}" + i), utf8("1")));
         }
         AtomicInteger pages = new AtomicInteger();
-        cluster.trouble = (nodeId, request) -> request instanceof Request.Scan && pages.incrementAndGet() == 2
+        cluster.interceptor = (nodeId, request) -> request instanceof Request.Scan && pages.incrementAndGet() == 2
                 ? new Response.Refused(Response.Code.FORBIDDEN, "Not now.", 0)
                 : null;
-        Scan rows = client.scan(b("{a}"), b(""), Long.MAX_VALUE);
-        net.failure(rows.rest());
-        assertThat(net.result(rows.rest())).hasSize(600);
+        Scan rows = client.scan(utf8("{a}"), utf8(""), Long.MAX_VALUE);
+        net.awaitFailure(rows.rest());
+        assertThat(net.awaitResult(rows.rest())).hasSize(600);
 
         pages.set(0);
-        Scan counted = client.scan(b("{a}"), b(""), Long.MAX_VALUE);
-        net.failure(counted.count());
-        assertThat(net.result(counted.count())).isEqualTo(600);
+        Scan counted = client.scan(utf8("{a}"), utf8(""), Long.MAX_VALUE);
+        net.awaitFailure(counted.count());
+        assertThat(net.awaitResult(counted.count())).isEqualTo(600);
     }
 
     /**
@@ -58,20 +58,21 @@ class KvClientTest {
      * inside the containers.
      */
     @Test
-    void nodesBehindPortsOfThisMachineAreFoundThere() {
+    void nodesAreReachedThroughForwardedLocalPorts() {
         cluster.host = nodeId -> "container-" + nodeId;
         KvClient outside =
-                KvClient.builder().endpoints(List.of("127.0.0.1:1001")).build(net.another());
+                KvClient.builder().endpoints(List.of("127.0.0.1:1001")).build(net.newClientTransport());
         for (int leader : new int[] {2, 3, 1, 2}) {
             cluster.leaderId = leader;
-            assertThat(net.result(outside.putAsync(b("a"), b("1"))).node()).isEqualTo("n" + leader);
+            assertThat(net.awaitResult(outside.putAsync(utf8("a"), utf8("1"))).node())
+                    .isEqualTo("n" + leader);
         }
-        assertThat(net.result(outside.statusAsync(3)).name()).isEqualTo("n3");
+        assertThat(net.awaitResult(outside.statusAsync(3)).name()).isEqualTo("n3");
         net.kill(net.node(3));
-        assertThat(net.failure(outside.statusAsync(3)).code()).isEqualTo(Code.UNREACHABLE);
+        assertThat(net.awaitFailure(outside.statusAsync(3)).code()).isEqualTo(Code.UNREACHABLE);
         net.node(3).down = false;
         net.runUntil(() -> false, 1000);
-        assertThat(net.result(outside.statusAsync(3)).name()).isEqualTo("n3");
+        assertThat(net.awaitResult(outside.statusAsync(3)).name()).isEqualTo("n3");
     }
 
     /**
@@ -79,50 +80,50 @@ class KvClientTest {
      * held by another process.
      */
     @Test
-    void nodesElsewhereAreFoundWhereTheMapHasThemAlsoByWhoCameByThisMachine() {
+    void fallsBackToShardMapAddressWhenPortIsNotForwarded() {
         cluster.host = nodeId -> "db" + nodeId;
         VirtualTransport net = new VirtualTransport(cluster, 1);
         net.nodes.put("db2:1002", net.nodes.remove("127.0.0.1:1002"));
         net.nodes.put("db3:1003", net.nodes.get("127.0.0.1:1003"));
         net.nodes.put("127.0.0.1:1003", net.nodes.get("127.0.0.1:1001"));
         KvClient local = KvClient.builder().endpoints(List.of("127.0.0.1:1001")).build(net);
-        assertThat(net.result(local.statusAsync(2)).name()).isEqualTo("n2");
-        assertThat(net.result(local.statusAsync(3)).name()).isEqualTo("n3");
+        assertThat(net.awaitResult(local.statusAsync(2)).name()).isEqualTo("n2");
+        assertThat(net.awaitResult(local.statusAsync(3)).name()).isEqualTo("n3");
         cluster.leaderId = 3;
-        assertThat(net.result(local.putAsync(b("a"), b("1"))).node()).isEqualTo("n3");
+        assertThat(net.awaitResult(local.putAsync(utf8("a"), utf8("1"))).node()).isEqualTo("n3");
     }
 
     @Test
-    void E2_aLostAnswerIsRepeatedUnderTheSameName() {
-        cluster.loseAnswers = true;
-        CompletableFuture<Result> append = client.appendAsync(b("a"), b("1"));
-        net.runUntil(() -> cluster.applied == 1, 1000);
-        cluster.loseAnswers = false;
-        net.cut(net.node(1));
-        Result result = net.result(append);
+    void E2_writeWithLostResponseIsRetriedWithSameRequestId() {
+        cluster.dropResponses = true;
+        CompletableFuture<Result> append = client.appendAsync(utf8("a"), utf8("1"));
+        net.runUntil(() -> cluster.appliedWrites == 1, 1000);
+        cluster.dropResponses = false;
+        net.dropConnections(net.node(1));
+        Result result = net.awaitResult(append);
         assertThat(result.attempts()).isGreaterThanOrEqualTo(2);
-        assertThat(cluster.applied).isEqualTo(1);
-        assertThat(cluster.repeats).isEqualTo(1);
+        assertThat(cluster.appliedWrites).isEqualTo(1);
+        assertThat(cluster.duplicateWrites).isEqualTo(1);
     }
 
     @Test
-    void A8_aPausedLeaderIsGoneAroundOnceAnotherLeads() {
-        net.result(client.putAsync(b("a"), b("1")));
+    void A8_failsOverFromPausedLeaderToNewLeader() {
+        net.awaitResult(client.putAsync(utf8("a"), utf8("1")));
         net.node(1).paused = true;
-        CompletableFuture<Result> append = client.appendAsync(b("a"), b("2"));
-        net.at(300, () -> cluster.leaderId = 2);
+        CompletableFuture<Result> append = client.appendAsync(utf8("a"), utf8("2"));
+        net.schedule(300, () -> cluster.leaderId = 2);
         long startMs = net.nowMs;
-        assertThat(net.result(append).node()).isEqualTo("n2");
+        assertThat(net.awaitResult(append).node()).isEqualTo("n2");
         assertThat(net.nowMs - startMs).isLessThan(900);
         net.resume(net.node(1));
         net.runUntil(() -> false, 100);
-        assertThat(cluster.applied).isEqualTo(2);
+        assertThat(cluster.appliedWrites).isEqualTo(2);
     }
 
     @Test
-    void E11_aWriteWithoutAnAnswerIsUnknownAndCanBeRepeatedByItsId() {
-        cluster.loseAnswers = true;
-        KvException e = net.failure(client.appendAsync(b("k"), b("1")));
+    void E11_timedOutWriteHasUnknownOutcomeAndCanBeRetriedById() {
+        cluster.dropResponses = true;
+        KvException e = net.awaitFailure(client.appendAsync(utf8("k"), utf8("1")));
         assertThat(e.code()).isEqualTo(Code.UNKNOWN);
         assertThat(e.outcome()).isEqualTo(Outcome.UNKNOWN);
         RequestId id = e.requestId().orElseThrow();
@@ -130,38 +131,38 @@ class KvClientTest {
         assertThat(e.hint())
                 .contains("repeat with --request-id " + id + " (it takes effect at most once), or check: "
                         + "kvctl get k");
-        cluster.loseAnswers = false;
+        cluster.dropResponses = false;
         // This write must not push the id out of the deduplication window.
-        net.result(client.appendAsync(b("k"), b("x")));
+        net.awaitResult(client.appendAsync(utf8("k"), utf8("x")));
         KvClient other = KvClient.builder().endpoints(List.of("127.0.0.1:1001")).build(net);
-        net.result(other.appendAsync(b("k"), b("1"), RequestId.parse(id.toString())));
-        assertThat(new String(net.result(client.getAsync(b("k"))).value(), UTF_8))
+        net.awaitResult(other.appendAsync(utf8("k"), utf8("1"), RequestId.parse(id.toString())));
+        assertThat(new String(net.awaitResult(client.getAsync(utf8("k"))).value(), UTF_8))
                 .isEqualTo("1x");
     }
 
     @Test
-    void theSessionOfAnUnknownWriteIsLeftAlone() {
+    void sessionIsNotReusedAfterWriteWithUnknownOutcome() {
         List<Request.Tag> tags = new ArrayList<>();
-        cluster.trouble = (nodeId, request) -> {
+        cluster.interceptor = (nodeId, request) -> {
             if (request instanceof Request.Write write) {
                 tags.add(write.tag());
             }
             return null;
         };
-        net.result(client.putAsync(b("k"), b("1")));
-        cluster.loseAnswers = true;
-        Request.Tag lost = tagOf(net.failure(client.putAsync(b("k"), b("2"))));
-        cluster.loseAnswers = false;
+        net.awaitResult(client.putAsync(utf8("k"), utf8("1")));
+        cluster.dropResponses = true;
+        Request.Tag lost = tagOf(net.awaitFailure(client.putAsync(utf8("k"), utf8("2"))));
+        cluster.dropResponses = false;
         tags.clear();
-        net.result(client.putAsync(b("k"), b("3")));
+        net.awaitResult(client.putAsync(utf8("k"), utf8("3")));
         assertThat(tags.get(0).sessionRandom()).isNotEqualTo(lost.sessionRandom());
         assertThat(tags.get(0).seq()).isEqualTo(1);
     }
 
     @Test
-    void E10_aWriteThatWasOnlyRefusedIsNotApplied() {
+    void E10_writeRejectedOnEveryAttemptIsReportedAsNotApplied() {
         cluster.leaderId = 0;
-        KvException e = net.failure(client.putAsync(b("k"), b("1")));
+        KvException e = net.awaitFailure(client.putAsync(utf8("k"), utf8("1")));
         assertThat(e.code()).isEqualTo(Code.NO_LEADER);
         assertThat(e.outcome()).isEqualTo(Outcome.NOT_APPLIED);
         assertThat(e.getMessage())
@@ -170,27 +171,28 @@ class KvClientTest {
     }
 
     @Test
-    void E10_lostLeadershipIsUnknownUnlessTheRepeatIsAnswered() {
-        cluster.trouble = (nodeId, request) ->
+    void E10_lostLeadershipGivesUnknownOutcomeUnlessRetrySucceeds() {
+        cluster.interceptor = (nodeId, request) ->
                 request instanceof Request.Put ? new Response.Refused(Response.Code.LOST_LEADERSHIP, "lost", 0) : null;
-        CompletableFuture<Result> put = client.putAsync(b("k"), b("1"));
+        CompletableFuture<Result> put = client.putAsync(utf8("k"), utf8("1"));
         net.runUntil(() -> false, 100);
-        cluster.trouble = (nodeId, request) -> null;
-        assertThat(net.result(put).done()).isTrue();
+        cluster.interceptor = (nodeId, request) -> null;
+        assertThat(net.awaitResult(put).done()).isTrue();
 
-        cluster.trouble = (nodeId, request) -> new Response.Refused(Response.Code.LOST_LEADERSHIP, "lost", 0);
-        assertThat(net.failure(client.putAsync(b("k"), b("1"))).outcome()).isEqualTo(Outcome.UNKNOWN);
+        cluster.interceptor = (nodeId, request) -> new Response.Refused(Response.Code.LOST_LEADERSHIP, "lost", 0);
+        assertThat(net.awaitFailure(client.putAsync(utf8("k"), utf8("1"))).outcome())
+                .isEqualTo(Outcome.UNKNOWN);
         cluster.leaderId = 0;
-        assertThat(net.failure(client.getAsync(b("k"))).outcome()).isEqualTo(Outcome.NOT_APPLIED);
+        assertThat(net.awaitFailure(client.getAsync(utf8("k"))).outcome()).isEqualTo(Outcome.NOT_APPLIED);
     }
 
     @Test
-    void aLostQuorumIsNamedWithItsReplicas() {
-        net.result(client.putAsync(b("k"), b("1")));
+    void noQuorumErrorListsReplicaStates() {
+        net.awaitResult(client.putAsync(utf8("k"), utf8("1")));
         cluster.leaderId = 0;
         net.kill(net.node(1));
         net.kill(net.node(3));
-        KvException e = net.failure(client.putAsync(b("k"), b("2")));
+        KvException e = net.awaitFailure(client.putAsync(utf8("k"), utf8("2")));
         assertThat(e.code()).isEqualTo(Code.NO_QUORUM);
         assertThat(e.outcome()).isEqualTo(Outcome.NOT_APPLIED);
         assertThat(e.getMessage())
@@ -199,61 +201,65 @@ class KvClientTest {
     }
 
     @Test
-    void aClusterThatIsGoneIsUnreachable() {
-        net.result(client.putAsync(b("k"), b("1")));
+    void stoppedClusterIsReportedAsUnreachable() {
+        net.awaitResult(client.putAsync(utf8("k"), utf8("1")));
         for (int nodeId = 1; nodeId <= 3; nodeId++) {
             net.kill(net.node(nodeId));
         }
         net.runUntil(() -> false, 10);
-        KvException e = net.failure(client.putAsync(b("k"), b("2")));
+        KvException e = net.awaitFailure(client.putAsync(utf8("k"), utf8("2")));
         assertThat(e.code()).isEqualTo(Code.UNREACHABLE);
         assertThat(e.getMessage())
                 .matches("Shard \\d can't be reached: n1, n2, n3 refused the connection\\. Waited 2\\.0 s\\.");
     }
 
     @Test
-    void E4_aSessionThatWasPushedOutIsReplacedIfTheWriteWasNeverSentBefore() {
-        net.result(client.putAsync(b("k"), b("1")));
-        cluster.floorMs = net.epochMs() + 50_000; // Another client's clock is 50 s ahead.
-        assertThat(net.result(client.putAsync(b("k"), b("2"))).done()).isTrue();
-        assertThat(cluster.applied).isEqualTo(2);
+    void E4_evictedSessionIsReplacedOnFirstAttemptOfWrite() {
+        net.awaitResult(client.putAsync(utf8("k"), utf8("1")));
+        cluster.sessionEvictionFloorMs = net.epochMs() + 50_000; // Another client's clock is 50 s ahead.
+        assertThat(net.awaitResult(client.putAsync(utf8("k"), utf8("2"))).done())
+                .isTrue();
+        assertThat(cluster.appliedWrites).isEqualTo(2);
     }
 
     /** A host whose clock is years ahead can fill a shard's session table with sessions dated in the future. */
     @Test
-    void E4_aTableFullOfSessionsFromAnyFutureShutsNobodyOut() {
+    void E4_tableFullOfFutureDatedSessionsDoesNotBlockWrites() {
         for (long years : new long[] {1, 30, 3000}) {
-            cluster.floorMs = net.epochMs() + Duration.ofDays(365 * years).toMillis();
-            assertThat(net.result(client.putAsync(b("k"), b("1"))).done()).isTrue();
-            assertThat(net.result(client.putAsync(b("k"), b("2"))).done()).isTrue();
+            cluster.sessionEvictionFloorMs =
+                    net.epochMs() + Duration.ofDays(365 * years).toMillis();
+            assertThat(net.awaitResult(client.putAsync(utf8("k"), utf8("1"))).done())
+                    .isTrue();
+            assertThat(net.awaitResult(client.putAsync(utf8("k"), utf8("2"))).done())
+                    .isTrue();
         }
-        assertThat(cluster.applied).isEqualTo(6);
+        assertThat(cluster.appliedWrites).isEqualTo(6);
     }
 
     @Test
-    void E4_aRepeatIntoAForgottenSessionIsUnknown() {
+    void E4_retryInEvictedSessionHasUnknownOutcome() {
         AtomicInteger puts = new AtomicInteger();
-        cluster.trouble = (nodeId, request) ->
-                request instanceof Request.Put && puts.incrementAndGet() == 1 ? ToyCluster.SILENCE : null;
-        CompletableFuture<Result> put = client.putAsync(b("k"), b("1"));
+        cluster.interceptor = (nodeId, request) ->
+                request instanceof Request.Put && puts.incrementAndGet() == 1 ? FakeCluster.NO_RESPONSE : null;
+        CompletableFuture<Result> put = client.putAsync(utf8("k"), utf8("1"));
         net.runUntil(() -> puts.get() == 1, 1000);
-        cluster.floorMs = net.epochMs() + 50_000;
-        net.cut(net.node(1));
-        KvException e = net.failure(put);
+        cluster.sessionEvictionFloorMs = net.epochMs() + 50_000;
+        net.dropConnections(net.node(1));
+        KvException e = net.awaitFailure(put);
         assertThat(e.code()).isEqualTo(Code.UNKNOWN);
-        assertThat(cluster.applied).isZero();
-        assertThat(net.failure(client.putAsync(b("k"), b("1"), new RequestId(1, 2, 3)))
+        assertThat(cluster.appliedWrites).isZero();
+        assertThat(net.awaitFailure(client.putAsync(utf8("k"), utf8("1"), new RequestId(1, 2, 3)))
                         .code())
                 .isEqualTo(Code.UNKNOWN);
     }
 
     @Test
-    void E3_aSessionHasNoMoreThanItsWindowOpen() {
+    void E3_inFlightWritesAreLimitedToSessionWindow() {
         List<Request.Tag> tags = new ArrayList<>();
-        cluster.trouble = (nodeId, request) -> {
+        cluster.interceptor = (nodeId, request) -> {
             if (request instanceof Request.Append append) {
                 tags.add(append.tag());
-                return append.tag().seq() == 1 && tags.size() <= 5000 ? ToyCluster.SILENCE : null;
+                return append.tag().seq() == 1 && tags.size() <= 5000 ? FakeCluster.NO_RESPONSE : null;
             }
             return null;
         };
@@ -265,18 +271,18 @@ class KvClientTest {
                 .build(net);
         List<CompletableFuture<Result>> appends = new ArrayList<>();
         for (int i = 0; i < 3000; i++) {
-            appends.add(wide.appendAsync(b("k"), b("x")));
+            appends.add(wide.appendAsync(utf8("k"), utf8("x")));
         }
         net.runUntil(() -> false, 5_000);
-        assertThat(tags).hasSize(Limits.SESSION_WINDOW).allMatch(tag -> tag.answeredBelow() == 1);
-        cluster.trouble = (nodeId, request) -> null;
-        net.cut(net.node(1));
-        appends.forEach(net::result);
-        assertThat(cluster.applied).isEqualTo(3000);
+        assertThat(tags).hasSize(Limits.MAX_SESSION_IN_FLIGHT).allMatch(tag -> tag.answeredBelow() == 1);
+        cluster.interceptor = (nodeId, request) -> null;
+        net.dropConnections(net.node(1));
+        appends.forEach(net::awaitResult);
+        assertThat(cluster.appliedWrites).isEqualTo(3000);
     }
 
     @Test
-    void A1_moreRequestsThanTheLimitWaitAndThenFailAsBusy() {
+    void A1_excessRequestsAreQueuedThenRejectedAsBusy() {
         KvClient small = KvClient.builder()
                 .endpoints(List.of("127.0.0.1:1001"))
                 .maxInFlight(2)
@@ -284,52 +290,53 @@ class KvClientTest {
                 .build(net);
         List<CompletableFuture<Result>> gets = new ArrayList<>();
         for (int i = 0; i < 6; i++) {
-            gets.add(small.getAsync(b("k")));
+            gets.add(small.getAsync(utf8("k")));
         }
-        assertThat(net.failure(gets.get(5)).code()).isEqualTo(Code.BUSY);
-        gets.subList(0, 5).forEach(net::result);
+        assertThat(net.awaitFailure(gets.get(5)).code()).isEqualTo(Code.BUSY);
+        gets.subList(0, 5).forEach(net::awaitResult);
     }
 
     @Test
-    void A4_aBusyNodeIsAskedLessAndLessOften() {
-        cluster.trouble = (nodeId, request) -> new Response.Refused(Response.Code.BUSY, "too many proposals", 0);
-        int before = net.sent;
-        KvException e = net.failure(client.putAsync(b("k"), b("1")));
+    void A4_retriesToBusyNodeBackOff() {
+        cluster.interceptor = (nodeId, request) -> new Response.Refused(Response.Code.BUSY, "too many proposals", 0);
+        int before = net.sentRequests;
+        KvException e = net.awaitFailure(client.putAsync(utf8("k"), utf8("1")));
         assertThat(e.code()).isEqualTo(Code.BUSY);
         assertThat(e.outcome()).isEqualTo(Outcome.NOT_APPLIED);
-        assertThat(net.sent - before).isBetween(5, 20);
+        assertThat(net.sentRequests - before).isBetween(5, 20);
     }
 
     @Test
-    void A4_requestsOfATaskShareItsTimeAndNothingIsSentForNobody() {
-        AtomicBoolean gone = new AtomicBoolean();
-        KvClient task = client.during(1000, gone::get);
+    void A4_requestsShareDeadlineAndAreNotSentAfterCancellation() {
+        AtomicBoolean cancelled = new AtomicBoolean();
+        KvClient withDeadline = client.during(1000, cancelled::get);
         cluster.leaderId = 0;
-        net.at(600, () -> cluster.leaderId = 1);
-        net.result(task.getAsync(b("k")));
+        net.schedule(600, () -> cluster.leaderId = 1);
+        net.awaitResult(withDeadline.getAsync(utf8("k")));
         cluster.leaderId = 0;
         long secondMs = net.nowMs;
-        assertThat(net.failure(task.putAsync(b("k"), b("1"))).code()).isEqualTo(Code.NO_LEADER);
+        assertThat(net.awaitFailure(withDeadline.putAsync(utf8("k"), utf8("1"))).code())
+                .isEqualTo(Code.NO_LEADER);
         assertThat(net.nowMs - secondMs).isLessThan(500);
-        assertThat(net.failure(task.getAsync(b("k"))))
+        assertThat(net.awaitFailure(withDeadline.getAsync(utf8("k"))))
                 .hasMessage("get 'k' was not sent, because its time limit had " + "passed.");
 
-        CompletableFuture<Result> put = client.during(2000, gone::get).putAsync(b("k"), b("2"));
-        net.at(300, () -> {
-            gone.set(true);
+        CompletableFuture<Result> put = client.during(2000, cancelled::get).putAsync(utf8("k"), utf8("2"));
+        net.schedule(300, () -> {
+            cancelled.set(true);
             cluster.leaderId = 1;
         });
-        assertThat(net.failure(put).outcome()).isEqualTo(Outcome.NOT_APPLIED);
-        assertThat(cluster.applied).isZero();
+        assertThat(net.awaitFailure(put).outcome()).isEqualTo(Outcome.NOT_APPLIED);
+        assertThat(cluster.appliedWrites).isZero();
     }
 
     @Test
-    void aBadRequestIsNotRepeated() {
-        cluster.trouble = (nodeId, request) -> new Response.Refused(Response.Code.BAD_REQUEST, "No such thing.", 0);
-        KvException e = net.failure(client.getAsync(b("k")));
+    void badRequestIsNotRetried() {
+        cluster.interceptor = (nodeId, request) -> new Response.Refused(Response.Code.BAD_REQUEST, "No such thing.", 0);
+        KvException e = net.awaitFailure(client.getAsync(utf8("k")));
         assertThat(e.code()).isEqualTo(Code.BAD_REQUEST);
         assertThat(e).hasMessage("No such thing.");
-        assertThat(net.failure(client.statusAsync(9))).hasMessage("There is no node 9.");
+        assertThat(net.awaitFailure(client.statusAsync(9))).hasMessage("There is no node 9.");
     }
 
     /**
@@ -337,23 +344,24 @@ class KvClientTest {
      * an older release.
      */
     @Test
-    void E10_aNamedWriteThatComesAtTheWrongMomentIsNotApplied() {
+    void E10_conflictOnWriteWithIdempotencyKeyIsReportedAsNotApplied() {
         RequestId id = RequestId.named(7, 1, 1000);
-        refuseWrites(Response.Code.CONFLICT);
-        KvException e = net.failure(client.appendAsync(b("k"), b("1"), id));
+        rejectWrites(Response.Code.CONFLICT);
+        KvException e = net.awaitFailure(client.appendAsync(utf8("k"), utf8("1"), id));
         assertThat(e.outcome()).isEqualTo(Outcome.NOT_APPLIED);
         assertThat(e).hasMessage("Not now.");
-        refuseWrites(Response.Code.LOST_LEADERSHIP);
-        net.at(300, () -> refuseWrites(Response.Code.CONFLICT));
-        assertThat(net.failure(client.appendAsync(b("k"), b("1"), id)).outcome())
+        rejectWrites(Response.Code.LOST_LEADERSHIP);
+        net.schedule(300, () -> rejectWrites(Response.Code.CONFLICT));
+        assertThat(net.awaitFailure(client.appendAsync(utf8("k"), utf8("1"), id))
+                        .outcome())
                 .as("after a try that may have been applied")
                 .isEqualTo(Outcome.UNKNOWN);
     }
 
     @Test
-    void aWrongGroupMakesTheClientAskForTheMap() {
+    void wrongGroupResponseTriggersShardMapRefresh() {
         AtomicInteger maps = new AtomicInteger();
-        cluster.trouble = (nodeId, request) -> {
+        cluster.interceptor = (nodeId, request) -> {
             if (request instanceof Request.GetMap) {
                 maps.incrementAndGet();
             }
@@ -361,37 +369,37 @@ class KvClientTest {
                     ? new Response.Refused(Response.Code.WRONG_GROUP, "not mine", 0)
                     : null;
         };
-        assertThat(net.result(client.getAsync(b("k"))).value()).isNull();
+        assertThat(net.awaitResult(client.getAsync(utf8("k"))).value()).isNull();
         assertThat(maps).hasValue(1);
     }
 
     @Test
-    void theSameSeedGivesTheSameRun() {
-        assertThat(ChaosTest.run(5)).isEqualTo(ChaosTest.run(5));
+    void sameSeedProducesSameOutcomes() {
+        assertThat(ChaosTest.runWithSeed(5)).isEqualTo(ChaosTest.runWithSeed(5));
     }
 
     @Test
-    void requestIdsAreReadAsTheyAreWritten() {
+    void requestIdRoundTripsThroughText() {
         RequestId id = new RequestId(1_700_000_000_000L, -7, 12);
         assertThat(RequestId.parse(id.toString())).isEqualTo(id);
-        for (String wrong : List.of("", "7c1e", "1-2", "1-2-0", "1-2-x", "1-2-3-4", "1--3")) {
+        for (String invalid : List.of("", "7c1e", "1-2", "1-2-0", "1-2-x", "1-2-3-4", "1--3")) {
             assertThat(org.assertj.core.api.Assertions.catchThrowableOfType(
-                                    KvException.class, () -> RequestId.parse(wrong))
+                                    KvException.class, () -> RequestId.parse(invalid))
                             .code())
                     .isEqualTo(Code.BAD_REQUEST);
         }
     }
 
-    private void refuseWrites(Response.Code code) {
-        cluster.trouble = (nodeId, request) ->
+    private void rejectWrites(Response.Code code) {
+        cluster.interceptor = (nodeId, request) ->
                 request instanceof Request.Write ? new Response.Refused(code, "Not now.", 0) : null;
     }
 
     private Request.Tag tagOf(KvException e) {
-        return e.requestId().orElseThrow().tag();
+        return e.requestId().orElseThrow().toTag();
     }
 
-    private static byte[] b(String text) {
+    private static byte[] utf8(String text) {
         return text.getBytes(UTF_8);
     }
 }

@@ -24,14 +24,14 @@ import org.junit.jupiter.api.Timeout;
 /** Tests the client over real TCP sockets against fake nodes. */
 @Timeout(600)
 class SocketClientTest {
-    private final ToyCluster cluster = new ToyCluster(4, 1, 2, 3);
-    private final List<ToyNode> nodes = new ArrayList<>();
+    private final FakeCluster cluster = new FakeCluster(4, 1, 2, 3);
+    private final List<FakeSocketNode> nodes = new ArrayList<>();
     private KvClient client;
 
     @BeforeEach
     void start() throws Exception {
         for (int nodeId = 1; nodeId <= 3; nodeId++) {
-            ToyNode node = new ToyNode(cluster, nodeId, 0);
+            FakeSocketNode node = new FakeSocketNode(cluster, nodeId, 0);
             nodes.add(node);
             cluster.ports.put(nodeId, node.port());
         }
@@ -44,7 +44,7 @@ class SocketClientTest {
     @AfterEach
     void stop() throws Exception {
         client.close();
-        for (ToyNode node : nodes) {
+        for (FakeSocketNode node : nodes) {
             node.close();
         }
     }
@@ -54,19 +54,19 @@ class SocketClientTest {
     }
 
     @Test
-    void everyVerbGoesThereAndBack() {
+    void everyOperationRoundTrips() {
         assertThat(client.get("a")).isNull();
         assertThat(client.put("a", "1").done()).isTrue();
-        Result appended = client.append(b("a"), b("2"));
-        Result read = client.get(b("a"));
-        assertThat(read.value()).isEqualTo(b("12"));
+        Result appended = client.append(utf8("a"), utf8("2"));
+        Result read = client.get(utf8("a"));
+        assertThat(read.value()).isEqualTo(utf8("12"));
         assertThat(read.version()).isEqualTo(appended.version());
         assertThat(read.node()).isEqualTo("n1");
         assertThat(read.groupId()).isEqualTo(1);
-        assertThat(client.cas(b("a"), 99, b("x")).done()).isFalse();
-        assertThat(client.cas(b("a"), read.version(), b("x")).done()).isTrue();
-        assertThat(client.delete(b("a")).done()).isTrue();
-        assertThat(client.delete(b("a")).done()).isFalse();
+        assertThat(client.cas(utf8("a"), 99, utf8("x")).done()).isFalse();
+        assertThat(client.cas(utf8("a"), read.version(), utf8("x")).done()).isTrue();
+        assertThat(client.delete(utf8("a")).done()).isTrue();
+        assertThat(client.delete(utf8("a")).done()).isFalse();
         assertThat(client.await(client.mapAsync()).clusterId()).isEqualTo("toy");
         assertThat(client.await(client.statusAsync(3)).name()).isEqualTo("n3");
         assertThat(client.await(client.statusAsync(address(2))).name()).isEqualTo("n2");
@@ -75,66 +75,66 @@ class SocketClientTest {
     }
 
     @Test
-    void valuesOfSeveralMebibytesPass() {
+    void multiMebibyteValuesRoundTrip() {
         client.setRequestTimeoutMs(30_000);
         byte[] value = new byte[4 << 20];
         new java.util.SplittableRandom(1).nextBytes(value);
-        client.put(b("big"), value);
-        assertThat(client.get(b("big")).value()).isEqualTo(value);
+        client.put(utf8("big"), value);
+        assertThat(client.get(utf8("big")).value()).isEqualTo(value);
         List<CompletableFuture<Result>> many = new ArrayList<>();
         for (int i = 0; i < 12; i++) {
-            many.add(client.putAsync(b("big" + i), value));
+            many.add(client.putAsync(utf8("big" + i), value));
         }
         many.forEach(one -> assertThat(client.await(one).done()).isTrue());
     }
 
     @Test
-    void aScanMergesTheShardsInKeyOrder() {
+    void scanMergesShardsInKeyOrder() {
         List<CompletableFuture<Result>> puts = new ArrayList<>();
         for (int i = 0; i < 3000; i++) {
-            puts.add(client.putAsync(b(String.format("k%05d", i)), b("v" + i)));
+            puts.add(client.putAsync(utf8(String.format("k%05d", i)), utf8("v" + i)));
         }
         puts.forEach(client::await);
         client.put("other", "x");
 
         List<Response.Row> all =
-                client.await(client.scan(b("k"), b(""), Long.MAX_VALUE).rest());
+                client.await(client.scan(utf8("k"), utf8(""), Long.MAX_VALUE).rest());
         assertThat(all).hasSize(3000);
         for (int i = 0; i < 3000; i++) {
             assertThat(new String(all.get(i).key(), UTF_8)).isEqualTo(String.format("k%05d", i));
         }
         List<Response.Row> some =
-                client.await(client.scan(b("k"), b("k00990"), 700).rest());
+                client.await(client.scan(utf8("k"), utf8("k00990"), 700).rest());
         assertThat(some).hasSize(700);
-        assertThat(some.get(0).key()).isEqualTo(b("k00990"));
-        assertThat(client.await(client.scan(b("none"), b(""), 10).next())).isEmpty();
+        assertThat(some.get(0).key()).isEqualTo(utf8("k00990"));
+        assertThat(client.await(client.scan(utf8("none"), utf8(""), 10).next())).isEmpty();
     }
 
     @Test
-    void aLostConnectionAndAKilledLeaderAreSurvived() throws Exception {
+    void writesSurviveLostConnectionAndKilledLeader() throws Exception {
         AtomicInteger done = new AtomicInteger();
         List<CompletableFuture<Result>> all = new ArrayList<>();
         for (int i = 0; i < 300; i++) {
             if (i == 100) {
-                nodes.get(0).cutConnections();
+                nodes.get(0).closeConnections();
             }
             if (i == 200) {
                 cluster.leaderId = 3;
                 nodes.get(0).close();
             }
-            all.add(client.appendAsync(b("log"), b(i + ";")).whenComplete((result, e) -> done.incrementAndGet()));
+            all.add(client.appendAsync(utf8("log"), utf8(i + ";")).whenComplete((result, e) -> done.incrementAndGet()));
         }
         all.forEach(client::await);
         assertThat(done).hasValue(300);
         assertThat(client.get("log").split(";")).hasSize(300).doesNotHaveDuplicates();
-        assertThat(cluster.applied).isEqualTo(300);
+        assertThat(cluster.appliedWrites).isEqualTo(300);
     }
 
     @Test
-    void A8_aNodeThatTakesConnectionsAndSaysNothingIsGoneAround() throws Exception {
-        try (ServerSocket deaf = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+    void A8_endpointThatAcceptsButNeverRespondsIsSkipped() throws Exception {
+        try (ServerSocket unresponsive = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
                 KvClient other = KvClient.builder()
-                        .endpoints(List.of("127.0.0.1:" + deaf.getLocalPort(), address(1)))
+                        .endpoints(List.of("127.0.0.1:" + unresponsive.getLocalPort(), address(1)))
                         .requestTimeoutMs(20_000)
                         .build()) {
             other.put("a", "1");
@@ -147,24 +147,25 @@ class SocketClientTest {
      * an unresponsive one may.
      */
     @Test
-    void aSilentNodeIsNeverTakenForOneThatIsGone() throws Exception {
-        try (ServerSocket deaf = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+    void unresponsiveNodeIsReportedAsTimedOutNotUnreachable() throws Exception {
+        try (ServerSocket unresponsive = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
                 KvClient other = KvClient.builder()
                         .endpoints(List.of(address(1)))
                         .requestTimeoutMs(150)
                         .build()) {
             other.setRequestTimeoutMs(100);
-            String silent = "127.0.0.1:" + deaf.getLocalPort();
+            String unresponsiveAddress = "127.0.0.1:" + unresponsive.getLocalPort();
             for (int i = 0; i < 6; i++) { // During this loop, the connection times out and is reopened.
-                KvException e = catchThrowableOfType(KvException.class, () -> other.await(other.statusAsync(silent)));
+                KvException e = catchThrowableOfType(
+                        KvException.class, () -> other.await(other.statusAsync(unresponsiveAddress)));
                 assertThat(e.code()).as(e.getMessage()).isEqualTo(KvException.Code.TIMED_OUT);
             }
         }
     }
 
     @Test
-    void whenNobodyListensTheErrorSaysSo() throws Exception {
-        for (ToyNode node : nodes) {
+    void refusedConnectionsAreReportedAsUnreachable() throws Exception {
+        for (FakeSocketNode node : nodes) {
             node.close();
         }
         try (KvClient other = KvClient.builder()
@@ -183,7 +184,7 @@ class SocketClientTest {
     }
 
     @Test
-    void A6_anotherClusterIsRefusedAtOnce() {
+    void A6_wrongClusterIdFailsImmediately() {
         try (KvClient other = KvClient.builder()
                 .endpoints(List.of(address(1)))
                 .requestTimeoutMs(20_000)
@@ -196,7 +197,7 @@ class SocketClientTest {
     }
 
     @Test
-    void A6_anAnswerThatIsGarbageEndsTheConnectionNotTheClient() throws Exception {
+    void A6_malformedResponseClosesOnlyTheConnection() throws Exception {
         try (ServerSocket rogue = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
             Thread thread = new Thread(() -> {
                 try (Socket socket = rogue.accept()) {
@@ -222,32 +223,33 @@ class SocketClientTest {
     }
 
     @Test
-    void closeCompletesEverything() {
-        cluster.trouble = (nodeId, request) -> request instanceof Request.GetMap ? null : ToyCluster.SILENCE;
+    void closeFailsAllPendingRequests() {
+        cluster.interceptor = (nodeId, request) -> request instanceof Request.GetMap ? null : FakeCluster.NO_RESPONSE;
         client.await(client.mapAsync());
-        CompletableFuture<Result> write = client.putAsync(b("a"), b("1"));
-        CompletableFuture<Result> read = client.getAsync(b("a"));
+        CompletableFuture<Result> write = client.putAsync(utf8("a"), utf8("1"));
+        CompletableFuture<Result> read = client.getAsync(utf8("a"));
         org.awaitility.Awaitility.await().until(() -> client.inFlight() == 2);
         client.close();
-        KvException unanswered = catchThrowableOfType(KvException.class, () -> client.await(read));
-        assertThat(unanswered.code()).isEqualTo(KvException.Code.CLOSED);
-        KvException maybe = catchThrowableOfType(KvException.class, () -> client.await(write));
-        assertThat(maybe.code()).isIn(KvException.Code.CLOSED, KvException.Code.UNKNOWN);
+        KvException readFailure = catchThrowableOfType(KvException.class, () -> client.await(read));
+        assertThat(readFailure.code()).isEqualTo(KvException.Code.CLOSED);
+        KvException writeFailure = catchThrowableOfType(KvException.class, () -> client.await(write));
+        assertThat(writeFailure.code()).isIn(KvException.Code.CLOSED, KvException.Code.UNKNOWN);
         assertThatThrownBy(() -> client.get("a")).hasMessageContaining("closed");
         assertThat(client.inFlight()).isZero();
     }
 
     @Test
-    void waitingOnTheClientsOwnThreadIsRefused() {
-        CompletableFuture<Result> chained = client.getAsync(b("a")).thenApply(result -> client.get(b("b")));
+    void blockingCallOnIoThreadIsRejected() {
+        CompletableFuture<Result> chained = client.getAsync(utf8("a")).thenApply(result -> client.get(utf8("b")));
         assertThatThrownBy(() -> client.await(chained)).hasRootCauseInstanceOf(IllegalStateException.class);
     }
 
     @Test
-    void limitsAreCheckedBeforeAnythingIsSent() {
+    void keyAndValueLimitsAreCheckedBeforeSending() {
         assertThatThrownBy(() -> client.put("", "1")).hasMessage("A key cannot be empty.");
         assertThatThrownBy(() -> client.put("k".repeat(1025), "1")).hasMessage("Key has 1025 bytes; limit is 1024.");
-        assertThatThrownBy(() -> client.put(b("k"), new byte[9646899])).hasMessage("Value is 9.2 MiB; limit is 4 MiB.");
+        assertThatThrownBy(() -> client.put(utf8("k"), new byte[9646899]))
+                .hasMessage("Value is 9.2 MiB; limit is 4 MiB.");
     }
 
     /**
@@ -263,7 +265,7 @@ class SocketClientTest {
         long startNs = System.nanoTime();
         for (int i = 0; i < count; i++) {
             window.acquire();
-            client.getAsync(b("a")).whenComplete((result, e) -> {
+            client.getAsync(utf8("a")).whenComplete((result, e) -> {
                 failed.addAndGet(e == null ? 0 : 1);
                 window.release();
             });
@@ -275,7 +277,7 @@ class SocketClientTest {
         assertThat(perSecond).isGreaterThan(5_000);
     }
 
-    private static byte[] b(String text) {
+    private static byte[] utf8(String text) {
         return text.getBytes(UTF_8);
     }
 }

@@ -29,13 +29,13 @@ import org.junit.jupiter.api.io.TempDir;
 class TlsChannelTest {
     private static final String HOST = "127.0.0.1";
 
-    private static TlsChannel over(SocketChannel socket, SSLEngine engine) throws IOException {
+    private static TlsChannel wrapWithTls12(SocketChannel socket, SSLEngine engine) throws IOException {
         socket.configureBlocking(false);
         engine.setEnabledProtocols(new String[] {"TLSv1.2"});
         return new TlsChannel(socket, engine);
     }
 
-    private static ByteBuffer buffer() {
+    private static ByteBuffer allocateBuffer() {
         return ByteBuffer.allocate(128 << 10);
     }
 
@@ -43,8 +43,8 @@ class TlsChannelTest {
     static Path certs;
 
     @BeforeAll
-    static void makeCertificates() throws IOException {
-        new Certificates(certs, LocalDateTime.now().minusMinutes(5), 5).make(Map.of("n1", List.of(HOST)));
+    static void createCertificates() throws IOException {
+        new Certificates(certs, LocalDateTime.now().minusMinutes(5), 5).createMissing(Map.of("n1", List.of(HOST)));
     }
 
     /**
@@ -52,11 +52,11 @@ class TlsChannelTest {
      * followed by a timeout.
      */
     @Test
-    void theOwnPartOfAHandshakeCountsTowardsNoTimeLimit() throws IOException {
+    void clientHandshakeTimeDoesNotCountTowardsTimeouts() throws IOException {
         SocketTransport transport = new SocketTransport(Tls.ofClient(certs));
-        try (ServerSocketChannel port = ServerSocketChannel.open().bind(new InetSocketAddress(HOST, 0));
+        try (ServerSocketChannel listener = ServerSocketChannel.open().bind(new InetSocketAddress(HOST, 0));
                 KvClient client = KvClient.builder()
-                        .endpoints(List.of(HOST + ":" + port.socket().getLocalPort()))
+                        .endpoints(List.of(HOST + ":" + listener.socket().getLocalPort()))
                         .requestTimeoutMs(20)
                         .build(transport)) {
             await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
@@ -67,24 +67,25 @@ class TlsChannelTest {
     }
 
     @Test
-    void whoWritesAfterTheGoodByeOfTls12DoesNotTryForEver() throws IOException {
-        try (ServerSocketChannel port = ServerSocketChannel.open().bind(new InetSocketAddress(HOST, 0));
-                TlsChannel client = over(
-                        SocketChannel.open(port.getLocalAddress()),
+    void writeAfterTls12CloseNotifyDoesNotLoopForever() throws IOException {
+        try (ServerSocketChannel listener = ServerSocketChannel.open().bind(new InetSocketAddress(HOST, 0));
+                TlsChannel client = wrapWithTls12(
+                        SocketChannel.open(listener.getLocalAddress()),
                         Tls.ofClient(certs).dialling(HOST, 1))) {
-            TlsChannel server = over(port.accept(), Tls.ofNode(certs, "n1").accepting());
+            TlsChannel server =
+                    wrapWithTls12(listener.accept(), Tls.ofNode(certs, "n1").accepting());
             await().pollInterval(Duration.ofMillis(1)).until(() -> {
-                client.read(buffer());
+                client.read(allocateBuffer());
                 client.write(ByteBuffer.allocate(1));
-                return server.read(buffer()) > 0;
+                return server.read(allocateBuffer()) > 0;
             });
             server.write(ByteBuffer.allocate(5));
             server.close();
-            int read = await().until(() -> client.read(buffer()), bytes -> bytes != 0);
+            int read = await().until(() -> client.read(allocateBuffer()), bytes -> bytes != 0);
             assertThat(read).as("with the good-bye behind it").isEqualTo(5);
             ByteBuffer late = ByteBuffer.allocate(1);
             assertTimeoutPreemptively(Duration.ofSeconds(5), () -> client.write(late));
-            await().until(() -> client.read(buffer()) < 0);
+            await().until(() -> client.read(allocateBuffer()) < 0);
         }
     }
 }

@@ -39,26 +39,26 @@ final class VirtualTransport implements Transport {
         }
     }
 
-    private static final long LIMIT_MS = 60_000;
+    private static final long MAX_WAIT_MS = 60_000;
 
     private record Event(long atMs, long order, Runnable action) {}
 
-    final ToyCluster cluster;
+    final FakeCluster cluster;
     final Map<String, Node> nodes = new TreeMap<>();
     final SplittableRandom random;
     long nowMs = 1_000;
     long epochMs = 1_700_000_000_000L;
-    int delayMaxMs = 3;
-    int sent;
+    int maxDelayMs = 3;
+    int sentRequests;
     private final PriorityQueue<Event> events =
             new PriorityQueue<>(Comparator.comparingLong(Event::atMs).thenComparingLong(Event::order));
     private long order;
     private long wakeAtMs = Long.MAX_VALUE;
-    private Runnable wake;
+    private Runnable timerCallback;
     private boolean stopped;
     private boolean inCallback;
 
-    VirtualTransport(ToyCluster cluster, long seed) {
+    VirtualTransport(FakeCluster cluster, long seed) {
         this.cluster = cluster;
         this.random = new SplittableRandom(seed);
         cluster.ports.forEach((nodeId, port) -> nodes.put("127.0.0.1:" + port, new Node(nodeId)));
@@ -83,67 +83,67 @@ final class VirtualTransport implements Transport {
                 events.poll().action.run();
             } else {
                 wakeAtMs = Long.MAX_VALUE;
-                wake.run();
+                timerCallback.run();
             }
             inCallback = false;
         }
     }
 
     /** Runs the simulation until the call completes, for up to one minute of virtual time, and returns its result. */
-    <T> T result(CompletableFuture<T> call) {
-        runUntil(call::isDone, LIMIT_MS);
+    <T> T awaitResult(CompletableFuture<T> call) {
+        runUntil(call::isDone, MAX_WAIT_MS);
         assertThat(call).isDone();
         return call.join();
     }
 
     /** Runs the simulation until the call fails, for up to one minute of virtual time, and returns its exception. */
-    KvException failure(CompletableFuture<?> call) {
-        runUntil(call::isDone, LIMIT_MS);
+    KvException awaitFailure(CompletableFuture<?> call) {
+        runUntil(call::isDone, MAX_WAIT_MS);
         assertThat(call).isCompletedExceptionally();
         return KvClient.failure(catchThrowable(call::join));
     }
 
-    void at(long delayMs, Runnable action) {
+    void schedule(long delayMs, Runnable action) {
         events.add(new Event(nowMs + delayMs, order++, action));
     }
 
     void resume(Node node) {
         node.paused = false;
         while (!node.backlog.isEmpty()) {
-            at(0, node.backlog.poll());
+            schedule(0, node.backlog.poll());
         }
     }
 
-    void cut(Node node) {
+    void dropConnections(Node node) {
         for (VirtualLink link : List.copyOf(node.links)) {
-            link.lost();
+            link.simulateConnectionLoss();
         }
     }
 
     void kill(Node node) {
         node.down = true;
         node.backlog.clear();
-        cut(node);
+        dropConnections(node);
     }
 
     /** Restarts a node on a different port. Its old address then refuses connections. */
-    void moveTo(int nodeId, int port) {
+    void restartOnPort(int nodeId, int port) {
         kill(node(nodeId));
         cluster.ports.put(nodeId, port);
         nodes.put("127.0.0.1:" + port, new Node(nodeId));
     }
 
     /** Returns a transport for an additional client on the same simulated network. */
-    Transport another() {
-        return new Another(this);
+    Transport newClientTransport() {
+        return new AdditionalClientTransport(this);
     }
 
-    private static final class Another implements Transport {
+    private static final class AdditionalClientTransport implements Transport {
         private final VirtualTransport net;
-        private Runnable wake;
-        private long wakes;
+        private Runnable timerCallback;
+        private long timerGeneration;
 
-        Another(VirtualTransport net) {
+        AdditionalClientTransport(VirtualTransport net) {
             this.net = net;
         }
 
@@ -163,8 +163,8 @@ final class VirtualTransport implements Transport {
         }
 
         @Override
-        public void start(Runnable wakeUp, Consumer<Throwable> broken) {
-            wake = wakeUp;
+        public void start(Runnable onTimer, Consumer<Throwable> onFailure) {
+            timerCallback = onTimer;
         }
 
         @Override
@@ -179,10 +179,10 @@ final class VirtualTransport implements Transport {
 
         @Override
         public void wakeAt(long atMs) {
-            long mine = ++wakes;
-            net.at(Math.max(0, atMs - net.nowMs), () -> {
-                if (mine == wakes) {
-                    wake.run();
+            long generation = ++timerGeneration;
+            net.schedule(Math.max(0, atMs - net.nowMs), () -> {
+                if (generation == timerGeneration) {
+                    timerCallback.run();
                 }
             });
         }
@@ -194,7 +194,7 @@ final class VirtualTransport implements Transport {
 
         @Override
         public void stop() {
-            wakes++;
+            timerGeneration++;
         }
     }
 
@@ -214,8 +214,8 @@ final class VirtualTransport implements Transport {
     }
 
     @Override
-    public void start(Runnable wakeUp, Consumer<Throwable> broken) {
-        wake = wakeUp;
+    public void start(Runnable onTimer, Consumer<Throwable> onFailure) {
+        timerCallback = onTimer;
     }
 
     @Override
@@ -223,7 +223,7 @@ final class VirtualTransport implements Transport {
         if (stopped) {
             return false;
         }
-        at(0, task);
+        schedule(0, task);
         return true;
     }
 
@@ -258,21 +258,21 @@ final class VirtualTransport implements Transport {
             this.node = node;
             this.listener = listener;
             if (node == null || node.down) {
-                at(1, () -> close(Closed.REFUSED, "refused the connection"));
+                schedule(1, () -> closeAndNotify(Closed.REFUSED, "refused the connection"));
                 return;
             }
             node.links.add(this);
-            arrive(() -> reply(() -> listener.opened(new HelloReply.Accepted(
+            deliverToNode(() -> deliverToClient(() -> listener.opened(new HelloReply.Accepted(
                     Hello.VERSION, "toy", node.nodeId, "n" + node.nodeId, 1, cluster.map(node.nodeId)))));
         }
 
         @Override
         public boolean send(Frame.Ask ask) {
-            sent++;
-            arrive(() -> {
-                Response response = cluster.answer(node.nodeId, ask.request());
+            sentRequests++;
+            deliverToNode(() -> {
+                Response response = cluster.handleRequest(node.nodeId, ask.request());
                 if (response != null) {
-                    reply(() -> listener.answered(ask.correlationId(), response));
+                    deliverToClient(() -> listener.answered(ask.correlationId(), response));
                 }
             });
             return true;
@@ -285,12 +285,12 @@ final class VirtualTransport implements Transport {
             node.links.remove(this);
         }
 
-        private void lost() {
+        private void simulateConnectionLoss() {
             node.links.remove(this);
-            at(random.nextInt(delayMaxMs), () -> close(Closed.LOST, "closed the connection"));
+            schedule(random.nextInt(maxDelayMs), () -> closeAndNotify(Closed.LOST, "closed the connection"));
         }
 
-        private void close(Closed kind, String reason) {
+        private void closeAndNotify(Closed kind, String reason) {
             if (!closed) {
                 closed = true;
                 if (node != null) {
@@ -300,8 +300,8 @@ final class VirtualTransport implements Transport {
             }
         }
 
-        private void arrive(Runnable action) {
-            at(delay(), () -> {
+        private void deliverToNode(Runnable action) {
+            schedule(nextDelayMs(), () -> {
                 if (node.paused) {
                     node.backlog.add(action);
                 } else if (!node.down) {
@@ -310,8 +310,8 @@ final class VirtualTransport implements Transport {
             });
         }
 
-        private void reply(Runnable action) {
-            at(delay(), () -> {
+        private void deliverToClient(Runnable action) {
+            schedule(nextDelayMs(), () -> {
                 if (!closed) {
                     action.run();
                 }
@@ -319,8 +319,8 @@ final class VirtualTransport implements Transport {
         }
 
         /** Returns a random network delay that keeps the frames of this connection in order. */
-        private long delay() {
-            lastMs = Math.max(lastMs, nowMs + random.nextInt(delayMaxMs));
+        private long nextDelayMs() {
+            lastMs = Math.max(lastMs, nowMs + random.nextInt(maxDelayMs));
             return lastMs - nowMs;
         }
     }

@@ -9,16 +9,16 @@ final class BuildTest {
     private static final String COMMIT = "28bc628d" + "0".repeat(32);
 
     @Test
-    void theCommitComesFromACloneOrAnArchiveOrIsUnknown() {
-        assertThat(Build.commitIn(COMMIT + "\n")).isEqualTo("28bc628d");
-        assertThat(Build.commitIn(COMMIT + "-dirty\n")).isEqualTo("28bc628d-dirty");
-        assertThat(Build.commitIn("$Format:%H$\n")).isEmpty();
+    void parsesCommitHashAndIgnoresUnexpandedPlaceholder() {
+        assertThat(Build.parseCommit(COMMIT + "\n")).isEqualTo("28bc628d");
+        assertThat(Build.parseCommit(COMMIT + "-dirty\n")).isEqualTo("28bc628d-dirty");
+        assertThat(Build.parseCommit("$Format:%H$\n")).isEmpty();
     }
 
     @Test
-    void aNameHasTheNumberAndTheCommitIfThereIsOne() {
-        assertThat(Build.named("0.1.0+28bc628d")).isEqualTo(new Build("0.1.0", "28bc628d"));
-        assertThat(Build.named("0.1.0+28bc628d").name()).isEqualTo("0.1.0+28bc628d");
-        assertThat(Build.named("0.1.0").name()).isEqualTo("0.1.0");
+    void nameContainsVersionAndOptionalCommit() {
+        assertThat(Build.parse("0.1.0+28bc628d")).isEqualTo(new Build("0.1.0", "28bc628d"));
+        assertThat(Build.parse("0.1.0+28bc628d").name()).isEqualTo("0.1.0+28bc628d");
+        assertThat(Build.parse("0.1.0").name()).isEqualTo("0.1.0");
     }
 }

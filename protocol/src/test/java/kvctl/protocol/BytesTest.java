@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 /** Tests varint encoding and the rejection of malformed input by {@link BytesWriter} and {@link BytesReader}. */
 class BytesTest {
     @Test
-    void varintsKeepAllSixtyFourBits() throws Exception {
+    void varintRoundTripPreservesAll64Bits() throws Exception {
         BytesWriter out = new BytesWriter(1);
         for (int shift = 0; shift < 64; shift++) {
             out.varint(1L << shift);
@@ -25,15 +25,15 @@ class BytesTest {
     }
 
     @Test
-    void aNumberHasOneFormOnly() {
-        refuses(0x80, 0x00);
-        refuses(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x02);
-        refuses(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x81, 0x00);
-        refuses(0x80);
+    void rejectsOverlongOrTruncatedVarints() {
+        assertVarintRejected(0x80, 0x00);
+        assertVarintRejected(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x02);
+        assertVarintRejected(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x81, 0x00);
+        assertVarintRejected(0x80);
     }
 
     @Test
-    void aLengthThatTheRestCannotHoldIsRefusedBeforeMemoryIsTaken() {
+    void rejectsLengthBeyondRemainingInputBeforeAllocating() {
         BytesWriter out = new BytesWriter();
         out.varint(Integer.MAX_VALUE);
         BytesReader in = new BytesReader(out.toBytes());
@@ -43,12 +43,12 @@ class BytesTest {
     }
 
     @Test
-    void textThatIsNotUtf8IsRefused() {
+    void rejectsInvalidUtf8String() {
         BytesReader in = new BytesReader(new byte[] {1, (byte) 0xff});
         assertThatThrownBy(in::string).isInstanceOf(ProtocolException.class);
     }
 
-    private static void refuses(int... bytes) {
+    private static void assertVarintRejected(int... bytes) {
         byte[] array = new byte[bytes.length];
         for (int i = 0; i < bytes.length; i++) {
             array[i] = (byte) bytes[i];

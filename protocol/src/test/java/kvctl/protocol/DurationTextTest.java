@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 /** Tests duration parsing in {@link DurationText} and in the staleness bounds of reads. */
 class DurationTextTest {
     @Test
-    void everyUnitIsUnderstood() {
+    void parsesAllUnits() {
         assertThat(DurationText.parseMs("500ms")).isEqualTo(500);
         assertThat(DurationText.parseMs("1.5s")).isEqualTo(1_500);
         assertThat(DurationText.parseMs(".25 S")).isEqualTo(250);
@@ -17,15 +17,15 @@ class DurationTextTest {
         assertThat(DurationText.parseMs("3min")).isEqualTo(180_000);
         assertThat(DurationText.parseMs("2h")).isEqualTo(7_200_000);
         assertThat(DurationText.parseMs("30d")).isEqualTo(2_592_000_000L);
-        assertThat(DurationText.parseSecondsMs("2")).isEqualTo(2_000);
-        assertThat(DurationText.parseSecondsMs("2ms")).isEqualTo(2);
+        assertThat(DurationText.parseMsDefaultSeconds("2")).isEqualTo(2_000);
+        assertThat(DurationText.parseMsDefaultSeconds("2ms")).isEqualTo(2);
     }
 
     @Test
-    void whatIsNoLengthOfTimeIsNotGuessedAt() {
+    void rejectsMalformedDurations() {
         for (String text : List.of("", "s", ".", ".s", "-1s", "+1s", "1x", "1..2s", "1e9", "1s2", "12345678901s")) {
             assertThat(DurationText.parseMs(text)).as(text).isEqualTo(-1);
-            assertThat(DurationText.parseSecondsMs(text)).as(text).isEqualTo(-1);
+            assertThat(DurationText.parseMsDefaultSeconds(text)).as(text).isEqualTo(-1);
         }
         assertThat(DurationText.parseMs("2"))
                 .as("only some places mean seconds")
@@ -33,7 +33,7 @@ class DurationTextTest {
     }
 
     @Test
-    void staleReadsTakeAllOfThemUpToADay() {
+    void staleReadBoundAcceptsAnyUnitUpToOneDay() {
         assertThat(Reads.of("stale:500ms")).isEqualTo(Reads.stale(500));
         assertThat(Reads.of("stale:1")).isEqualTo(Reads.stale(1_000));
         assertThat(Reads.of("STALE:1min")).isEqualTo(Reads.stale(60_000));

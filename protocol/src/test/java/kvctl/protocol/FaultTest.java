@@ -19,12 +19,12 @@ class FaultTest {
         });
     }
 
-    private static String print(Fault fault) {
+    private static String format(Fault fault) {
         return fault.text(id -> "n" + id);
     }
 
     @Test
-    void theVocabularyReadsAsItIsWritten() {
+    void faultTextRoundTripsThroughParseAndFormat() {
         List<String> texts = List.of(
                 "cut n1>n2",
                 "delay n1>n2 80ms",
@@ -49,22 +49,22 @@ class FaultTest {
                 "clock n1 rate 0.01",
                 "clock n1 rate 100");
         for (String text : texts) {
-            assertThat(print(parse(text))).isEqualTo(text);
+            assertThat(format(parse(text))).isEqualTo(text);
         }
         assertThat(parse(" delay  n1>n2   80ms  jitter 20ms ")).isEqualTo(new Fault.Delay(1, 2, 80, 20));
         assertThat(parse("drop n1>n2 0.5%")).isEqualTo(new Fault.Drop(1, 2, 50));
         assertThat(parse("clock n1 rate 1.5")).isEqualTo(new Fault.ClockRate(1, 1500));
         assertThat(parse("clock n1 -5s")).isEqualTo(new Fault.ClockJump(1, -5000));
-        assertThat(print(parse("delay n1>n2 90000ms"))).isEqualTo("delay n1>n2 90s");
+        assertThat(format(parse("delay n1>n2 90000ms"))).isEqualTo("delay n1>n2 90s");
     }
 
     @Test
-    void everyKindPrintsAndReadsBackEqual() {
+    void everyFaultTypeRoundTripsThroughText() {
         Set<Class<?>> kinds = new HashSet<>();
         for (long seed = 0; seed < 200; seed++) {
-            for (Fault fault : new Samples(seed).faults()) {
+            for (Fault fault : new SampleFrames(seed).faults()) {
                 kinds.add(fault.getClass());
-                assertThat(parse(print(fault))).isEqualTo(fault);
+                assertThat(parse(format(fault))).isEqualTo(fault);
             }
         }
         assertThat(kinds).contains(Fault.OfLink.class.getPermittedSubclasses());
@@ -72,7 +72,7 @@ class FaultTest {
     }
 
     @Test
-    void whatMakesNoSenseIsRefusedInOneLine() {
+    void rejectsInvalidFaultTextWithOneLineMessage() {
         for (String text : List.of(
                 "",
                 "cut",
@@ -117,7 +117,7 @@ class FaultTest {
     }
 
     @Test
-    void aRuleConcernsTheNodesAtBothEnds() {
+    void ruleAppliesToBothLinkEndpointsOrToItsSingleNode() {
         Fault cut = new Fault.Cut(1, 2);
         assertThat(cut.concerns(1) && cut.concerns(2)).isTrue();
         assertThat(cut.concerns(3)).isFalse();

@@ -17,31 +17,31 @@ import org.junit.jupiter.api.io.TempDir;
 @DisabledOnOs(OS.WINDOWS)
 final class FileFlawTest {
     @TempDir
-    Path folder;
+    Path directory;
 
-    private static Path with(String rights, Path path) throws IOException {
-        return Files.setPosixFilePermissions(path, PosixFilePermissions.fromString(rights));
+    private static Path setPermissions(String permissions, Path path) throws IOException {
+        return Files.setPosixFilePermissions(path, PosixFilePermissions.fromString(permissions));
     }
 
     @Test
-    void aSecretIsOpenOnlyIfTheWayToItIs() throws IOException {
-        Path token = with("rw-r--r--", Files.createFile(folder.resolve("admin.token")));
-        with("rwx------", folder);
+    void secretIsWorldReadableOnlyIfParentDirectoriesAreAccessible() throws IOException {
+        Path token = setPermissions("rw-r--r--", Files.createFile(directory.resolve("admin.token")));
+        setPermissions("rwx------", directory);
         assertThat(FileFlaw.ofSecret(token)).isEmpty();
-        assumeFalse(FileFlaw.ofSecret(folder.getParent()).isEmpty(), "the temporary folders are private");
-        with("rwx--x--x", folder);
+        assumeFalse(FileFlaw.ofSecret(directory.getParent()).isEmpty(), "the temporary folders are private");
+        setPermissions("rwx--x--x", directory);
         assertThat(FileFlaw.ofSecret(token)).singleElement().matches(FileFlaw::isOpen);
-        assertThat(FileFlaw.ofSecret(with("rw-r-----", token))).isEmpty();
+        assertThat(FileFlaw.ofSecret(setPermissions("rw-r-----", token))).isEmpty();
     }
 
     @Test
-    void aFileThatCannotBeWrittenIsNamedUnlessItIsATable() throws IOException {
-        Path env = Files.createDirectory(with("rwx------", folder).resolve("env"));
-        with("r--------", Files.createFile(env.resolve("0.xd")));
-        assertThat(FileFlaw.ofData(folder)).isEmpty();
-        assertThat(FileFlaw.ofData(folder.resolve("none"))).isEmpty();
-        Path mark = with("r--------", Files.createFile(env.resolve("mark")));
+    void reportsReadOnlyFileUnlessItIsATableFile() throws IOException {
+        Path env = Files.createDirectory(setPermissions("rwx------", directory).resolve("env"));
+        setPermissions("r--------", Files.createFile(env.resolve("0.xd")));
+        assertThat(FileFlaw.ofData(directory)).isEmpty();
+        assertThat(FileFlaw.ofData(directory.resolve("none"))).isEmpty();
+        Path mark = setPermissions("r--------", Files.createFile(env.resolve("mark")));
         assumeTrue(!Files.isWritable(mark), "root may write everything");
-        assertThat(FileFlaw.ofData(folder)).extracting(FileFlaw::path).containsExactly(mark.toString());
+        assertThat(FileFlaw.ofData(directory)).extracting(FileFlaw::path).containsExactly(mark.toString());
     }
 }

@@ -21,7 +21,7 @@ class FrameDecoderTest {
     private EmbeddedChannel channel;
 
     @BeforeEach
-    void open() {
+    void openChannel() {
         channel = new EmbeddedChannel();
         // Freeze time before the decoder starts its timer, so that the tests do not depend on machine load.
         channel.freezeTime();
@@ -29,16 +29,16 @@ class FrameDecoderTest {
     }
 
     @AfterEach
-    void close() {
+    void closeChannel() {
         channel.finishAndReleaseAll();
     }
 
     @Test
-    void framesComeWholeHoweverTheBytesArrive() {
-        decoder.helloDone();
+    void decodesFramesRegardlessOfFragmentation() {
+        decoder.completeHandshake();
         BytesWriter out = new BytesWriter();
-        int count = new Samples(1).all().size();
-        new Samples(1).all().forEach(frame -> Frames.write(out, frame));
+        int count = new SampleFrames(1).allFrames().size();
+        new SampleFrames(1).allFrames().forEach(frame -> Frames.write(out, frame));
         for (int i = 0; i < out.size(); i++) {
             channel.writeInbound(Unpooled.wrappedBuffer(out.array(), i, 1).retainedDuplicate());
         }
@@ -55,77 +55,78 @@ class FrameDecoderTest {
     }
 
     @Test
-    void A6_aHundredBytesOfGarbageGetOneErrorFrameAndTheEndOfTheConnection() throws Exception {
+    void A6_garbageGetsOneFailureFrameAndClosesConnection() throws Exception {
         byte[] garbage = "GET / HTTP/1.1\r\n".repeat(7).substring(0, 100).getBytes(StandardCharsets.US_ASCII);
         channel.writeInbound(Unpooled.wrappedBuffer(garbage), Unpooled.wrappedBuffer(garbage));
-        assertThat(sent()).isEqualTo(new Frame.Failure("frame of 1195725856 bytes; allowed are 1 to 65536"));
+        assertThat(readOutboundFrame())
+                .isEqualTo(new Frame.Failure("frame of 1195725856 bytes; allowed are 1 to 65536"));
         assertThat(channel.<Object>readOutbound()).isNull();
         assertThat(channel.<Object>readInbound()).isNull();
         assertThat(channel.isOpen()).isFalse();
     }
 
     @Test
-    void A6_aWrongChecksumClosesTheConnection() throws Exception {
-        byte[] bytes = FramesTest.bytesOf(Hello.ofClient("", "test"));
+    void A6_checksumMismatchClosesConnection() throws Exception {
+        byte[] bytes = FramesTest.encodeFrame(Hello.ofClient("", "test"));
         bytes[bytes.length - 1]++;
         channel.writeInbound(Unpooled.wrappedBuffer(bytes));
-        assertThat(((Frame.Failure) sent()).message()).contains("wrong checksum");
+        assertThat(((Frame.Failure) readOutboundFrame()).message()).contains("wrong checksum");
         assertThat(channel.isOpen()).isFalse();
     }
 
     @Test
-    void A6_aHalfFrameAndSilenceBeforeTheHelloIsClosed() throws Exception {
-        byte[] bytes = FramesTest.bytesOf(Hello.ofClient("", "test"));
+    void A6_incompleteHelloClosesConnectionAfterTimeout() throws Exception {
+        byte[] bytes = FramesTest.encodeFrame(Hello.ofClient("", "test"));
         channel.writeInbound(Unpooled.wrappedBuffer(Arrays.copyOf(bytes, 9)));
         channel.advanceTimeBy(999, TimeUnit.MILLISECONDS);
         channel.runScheduledPendingTasks();
         assertThat(channel.isOpen()).isTrue();
         channel.advanceTimeBy(2, TimeUnit.MILLISECONDS);
         channel.runScheduledPendingTasks();
-        assertThat(sent()).isEqualTo(new Frame.Failure("no hello within 1000 ms"));
+        assertThat(readOutboundFrame()).isEqualTo(new Frame.Failure("no hello within 1000 ms"));
         assertThat(channel.isOpen()).isFalse();
     }
 
     @Test
-    void theTimeLimitEndsWithTheHello() {
-        decoder.helloDone();
+    void completedHandshakeCancelsTimeout() {
+        decoder.completeHandshake();
         channel.advanceTimeBy(1, TimeUnit.DAYS);
         channel.runScheduledPendingTasks();
         assertThat(channel.isOpen()).isTrue();
     }
 
     @Test
-    void bigFramesAreAllowedOnlyAfterTheHello() throws Exception {
-        byte[] big = FramesTest.bytesOf(new Frame.Peer(new BytesReader(new byte[100_000])));
+    void largeFramesAreAllowedOnlyAfterHandshake() throws Exception {
+        byte[] big = FramesTest.encodeFrame(new Frame.Peer(new BytesReader(new byte[100_000])));
         EmbeddedChannel other = new EmbeddedChannel(new FrameEncoder(), new FrameDecoder(1000));
         other.writeInbound(Unpooled.wrappedBuffer(big));
         assertThat(other.isOpen()).isFalse();
         other.finishAndReleaseAll();
 
-        decoder.helloDone();
+        decoder.completeHandshake();
         channel.writeInbound(Unpooled.wrappedBuffer(big));
         Frame.Peer peer = channel.readInbound();
         assertThat(peer.body().remaining()).isEqualTo(100_000);
     }
 
     @Test
-    void A6_noGarbageGetsPast() {
+    void A6_randomBytesAreNeverDecodedAsFrame() {
         SplittableRandom random = new SplittableRandom(11);
         for (int i = 0; i < 2_000; i++) {
-            EmbeddedChannel one = new EmbeddedChannel(new FrameEncoder(), new FrameDecoder(1000));
+            EmbeddedChannel freshChannel = new EmbeddedChannel(new FrameEncoder(), new FrameDecoder(1000));
             byte[] garbage = new byte[100];
             random.nextBytes(garbage);
             garbage[0] = 0;
             garbage[1] = 0;
-            one.writeInbound(Unpooled.wrappedBuffer(garbage));
-            assertThat(one.<Object>readInbound()).isNull();
-            one.checkException();
-            one.finishAndReleaseAll();
+            freshChannel.writeInbound(Unpooled.wrappedBuffer(garbage));
+            assertThat(freshChannel.<Object>readInbound()).isNull();
+            freshChannel.checkException();
+            freshChannel.finishAndReleaseAll();
         }
     }
 
     @Test
-    void finishedFramesGoOutTogether() throws Exception {
+    void preEncodedFramesAreWrittenAsOneBuffer() throws Exception {
         BytesWriter out = new BytesWriter();
         Frames.write(out, new Frame.Answer(1, new Response.Ok()));
         Frames.write(out, new Frame.Answer(2, new Response.Ok()));
@@ -138,11 +139,11 @@ class FrameDecoderTest {
         assertThat(actual).isEqualTo(expected);
     }
 
-    private Frame sent() throws ProtocolException {
+    private Frame readOutboundFrame() throws ProtocolException {
         ByteBuf bytes = channel.readOutbound();
         byte[] array = new byte[bytes.readableBytes()];
         bytes.readBytes(array);
         bytes.release();
-        return Frames.read(array, 8, Frames.bodyLength(array, 0, Limits.FRAME_MAX_BYTES));
+        return Frames.read(array, 8, Frames.readBodyLength(array, 0, Limits.MAX_FRAME_BYTES));
     }
 }

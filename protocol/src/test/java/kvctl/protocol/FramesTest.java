@@ -17,24 +17,24 @@ import org.junit.jupiter.api.Test;
  */
 class FramesTest {
     @Test
-    void everyFrameComesBackAsItWas() throws Exception {
+    void everyFrameSurvivesRoundTrip() throws Exception {
         for (long seed = 0; seed < 30; seed++) {
-            for (Frame frame : new Samples(seed).all()) {
-                byte[] bytes = bytesOf(frame);
-                Frame back = Frames.read(bytes, 8, Frames.bodyLength(bytes, 0, Limits.FRAME_MAX_BYTES));
-                assertThat(back).isInstanceOf(frame.getClass());
-                assertThat(bytesOf(back)).isEqualTo(bytes);
+            for (Frame frame : new SampleFrames(seed).allFrames()) {
+                byte[] bytes = encodeFrame(frame);
+                Frame decoded = Frames.read(bytes, 8, Frames.readBodyLength(bytes, 0, Limits.MAX_FRAME_BYTES));
+                assertThat(decoded).isInstanceOf(frame.getClass());
+                assertThat(encodeFrame(decoded)).isEqualTo(bytes);
                 if (!(frame instanceof Frame.Peer)) {
-                    assertThat(back).usingRecursiveComparison().isEqualTo(frame);
+                    assertThat(decoded).usingRecursiveComparison().isEqualTo(frame);
                 }
             }
         }
     }
 
     @Test
-    void theSamplesHoldEveryTypeOfTheVocabulary() {
+    void samplesCoverEveryFrameRequestAndResponseType() {
         Set<Class<?>> seen = new HashSet<>();
-        for (Frame frame : new Samples(1).all()) {
+        for (Frame frame : new SampleFrames(1).allFrames()) {
             seen.add(frame.getClass());
             if (frame instanceof Frame.Ask ask) {
                 seen.add(ask.request().getClass());
@@ -42,9 +42,9 @@ class FramesTest {
                 seen.add(answer.response().getClass());
             }
         }
-        for (Class<?> sealed :
+        for (Class<?> sealedType :
                 List.of(Frame.class, Request.class, Request.Write.class, Request.OfFaults.class, Response.class)) {
-            for (Class<?> type : sealed.getPermittedSubclasses()) {
+            for (Class<?> type : sealedType.getPermittedSubclasses()) {
                 assertThat(type.isInterface() || seen.contains(type))
                         .as(type.getName())
                         .isTrue();
@@ -53,28 +53,29 @@ class FramesTest {
     }
 
     @Test
-    void aFrameThatIsCutAnywhereIsRefused() {
-        for (Frame frame : new Samples(3).all()) {
-            byte[] bytes = bytesOf(frame);
-            if (frame instanceof Frame.Peer || frame instanceof Hello hello && endsWithWhatMayBeLeftOut(hello)) {
+    void rejectsFrameTruncatedAtAnyOffset() {
+        for (Frame frame : new SampleFrames(3).allFrames()) {
+            byte[] bytes = encodeFrame(frame);
+            if (frame instanceof Frame.Peer || frame instanceof Hello hello && hasOptionalTrailingFields(hello)) {
                 continue;
             }
             for (int length = 1; length < bytes.length - 8; length++) {
-                byte[] cut = sealed(Arrays.copyOfRange(bytes, 8, 8 + length));
-                assertThatThrownBy(() -> Frames.read(cut, 8, cut.length - 8)).isInstanceOf(ProtocolException.class);
+                byte[] truncated = frameWithValidChecksum(Arrays.copyOfRange(bytes, 8, 8 + length));
+                assertThatThrownBy(() -> Frames.read(truncated, 8, truncated.length - 8))
+                        .isInstanceOf(ProtocolException.class);
             }
         }
     }
 
-    private static boolean endsWithWhatMayBeLeftOut(Hello hello) {
+    private static boolean hasOptionalTrailingFields(Hello hello) {
         return hello.at() != 0 || !hello.token().isEmpty();
     }
 
     @Test
-    void aFrameWithATailIsRefusedUnlessItIsAHello() throws Exception {
-        for (Frame frame : new Samples(4).all()) {
-            byte[] bytes = bytesOf(frame);
-            byte[] longer = sealed(Arrays.copyOfRange(bytes, 8, bytes.length + 1));
+    void rejectsTrailingBytesExceptInHello() throws Exception {
+        for (Frame frame : new SampleFrames(4).allFrames()) {
+            byte[] bytes = encodeFrame(frame);
+            byte[] longer = frameWithValidChecksum(Arrays.copyOfRange(bytes, 8, bytes.length + 1));
             if (frame instanceof Hello) {
                 assertThat(Frames.read(longer, 8, longer.length - 8)).isEqualTo(frame);
             } else if (!(frame instanceof Frame.Peer)) {
@@ -85,29 +86,32 @@ class FramesTest {
     }
 
     @Test
-    void aHelloWithoutItsLastFieldIsThatOfAClientThatIsNowhere() throws Exception {
+    void helloWithoutOptionalFieldDecodesAsClientWithoutColocatedNode() throws Exception {
         Hello plain = Hello.ofClient("test", "c");
-        byte[] older = bytesOf(plain);
-        byte[] placed = bytesOf(plain.placedAt(3));
+        byte[] older = encodeFrame(plain);
+        byte[] colocated = encodeFrame(plain.placedAt(3));
         assertThat(Frames.read(older, 8, older.length - 8)).isEqualTo(plain);
-        assertThat(Frames.read(placed, 8, placed.length - 8)).isEqualTo(plain.placedAt(3));
-        assertThat(Arrays.copyOfRange(placed, 8, older.length)).isEqualTo(Arrays.copyOfRange(older, 8, older.length));
+        assertThat(Frames.read(colocated, 8, colocated.length - 8)).isEqualTo(plain.placedAt(3));
+        assertThat(Arrays.copyOfRange(colocated, 8, older.length))
+                .isEqualTo(Arrays.copyOfRange(older, 8, older.length));
     }
 
     @Test
-    void A10_moreFaultsRulesOrProbesThanTheLimitAreRefused() throws Exception {
-        List<Fault> rules = java.util.Collections.nCopies(Limits.FAULT_RULES_MAX, new Fault.Cut(1, 2));
-        Frame most = new Frame.Ask(1, 1, new Request.InjectFault("f1", "", rules, 0, 0));
-        assertThat(Frames.read(bytesOf(most), 8, bytesOf(most).length - 8)).isEqualTo(most);
-        List<Fault> more = java.util.Collections.nCopies(Limits.FAULT_RULES_MAX + 1, new Fault.Cut(1, 2));
+    void A10_rejectsTooManyFaultsRulesOrProbes() throws Exception {
+        List<Fault> rules = java.util.Collections.nCopies(Limits.MAX_FAULT_RULES, new Fault.Cut(1, 2));
+        Frame atLimit = new Frame.Ask(1, 1, new Request.InjectFault("f1", "", rules, 0, 0));
+        assertThat(Frames.read(encodeFrame(atLimit), 8, encodeFrame(atLimit).length - 8))
+                .isEqualTo(atLimit);
+        List<Fault> tooManyRules = java.util.Collections.nCopies(Limits.MAX_FAULT_RULES + 1, new Fault.Cut(1, 2));
         FaultStatus status = new FaultStatus("f1", "", 0, 0, 0, List.of());
-        List<FaultStatus> faults = java.util.Collections.nCopies(Limits.FAULTS_MAX + 1, status);
-        List<Response.Probe> probes = java.util.Collections.nCopies(Limits.PROBES_MAX + 1, new Response.Probe(1, 1, 1));
-        for (Frame tooMuch : List.of(
-                new Frame.Ask(1, 1, new Request.InjectFault("f1", "", more, 0, 0)),
+        List<FaultStatus> faults = java.util.Collections.nCopies(Limits.MAX_ACTIVE_FAULTS + 1, status);
+        List<Response.Probe> probes =
+                java.util.Collections.nCopies(Limits.MAX_RETAINED_PROBES + 1, new Response.Probe(1, 1, 1));
+        for (Frame overLimit : List.of(
+                new Frame.Ask(1, 1, new Request.InjectFault("f1", "", tooManyRules, 0, 0)),
                 new Frame.Answer(1, new Response.FaultsReply(faults)),
                 new Frame.Answer(1, new Response.ProbesReply(probes)))) {
-            byte[] bytes = bytesOf(tooMuch);
+            byte[] bytes = encodeFrame(overLimit);
             assertThatThrownBy(() -> Frames.read(bytes, 8, bytes.length - 8))
                     .isInstanceOf(ProtocolException.class)
                     .hasMessageContaining("is the limit");
@@ -115,9 +119,9 @@ class FramesTest {
     }
 
     @Test
-    void A6_randomBytesAreRefusedAndNothingElse() {
+    void A6_randomBytesDecodeOrThrowOnlyProtocolException() {
         SplittableRandom random = new SplittableRandom(20260101);
-        int read = 0;
+        int decodedCount = 0;
         for (int i = 0; i < 100_000; i++) {
             byte[] body = new byte[1 + random.nextInt(80)];
             random.nextBytes(body);
@@ -125,28 +129,28 @@ class FramesTest {
             if (body.length > 1 && random.nextBoolean()) {
                 body[1] = (byte) random.nextInt(12);
             }
-            read += readsOrRefuses(sealed(body)) ? 1 : 0;
+            decodedCount += tryDecodeAndCheckRoundTrip(frameWithValidChecksum(body)) ? 1 : 0;
         }
-        assertThat(read).isBetween(1_000, 99_000);
+        assertThat(decodedCount).isBetween(1_000, 99_000);
     }
 
     @Test
-    void A6_framesWithFlippedBytesAreRefusedOrStillWellFormed() {
+    void A6_mutatedFramesAreRejectedOrStillWellFormed() {
         SplittableRandom random = new SplittableRandom(7);
         for (int round = 0; round < 3_000; round++) {
-            for (Frame frame : new Samples(round % 50).all()) {
-                byte[] bytes = bytesOf(frame);
+            for (Frame frame : new SampleFrames(round % 50).allFrames()) {
+                byte[] bytes = encodeFrame(frame);
                 byte[] body = Arrays.copyOfRange(bytes, 8, bytes.length);
                 body[random.nextInt(body.length)] = (byte) random.nextInt(256);
-                readsOrRefuses(sealed(body));
+                tryDecodeAndCheckRoundTrip(frameWithValidChecksum(body));
             }
         }
     }
 
     @Test
-    void A6_everyFlippedBitIsFoundByTheChecksum() {
-        for (Frame frame : new Samples(5).all()) {
-            byte[] bytes = bytesOf(frame);
+    void A6_checksumDetectsEverySingleBitFlip() {
+        for (Frame frame : new SampleFrames(5).allFrames()) {
+            byte[] bytes = encodeFrame(frame);
             for (int bit = 32; bit < bytes.length * 8; bit++) {
                 byte[] flipped = bytes.clone();
                 flipped[bit / 8] ^= (byte) (1 << bit % 8);
@@ -158,11 +162,11 @@ class FramesTest {
     }
 
     @Test
-    void aBodyOverTheLimitIsNotWritten() {
+    void oversizedBodyIsNotWritten() {
         BytesWriter out = new BytesWriter();
         Frames.write(out, new Frame.Failure("before"));
         int size = out.size();
-        Frame tooLong = new Frame.Peer(new BytesReader(new byte[Limits.FRAME_MAX_BYTES]));
+        Frame tooLong = new Frame.Peer(new BytesReader(new byte[Limits.MAX_FRAME_BYTES]));
         assertThatThrownBy(() -> Frames.write(out, tooLong))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessage("frame of 16777217 bytes; allowed are 1 to 16777216");
@@ -170,13 +174,13 @@ class FramesTest {
     }
 
     @Test
-    void theBytesOfAGetAreTheOnesTheDocumentationShows() {
-        byte[] bytes = bytesOf(new Frame.Ask(5, 2000, new Request.Get(new byte[] {'a'})));
+    void getRequestEncodingMatchesDocumentation() {
+        byte[] bytes = encodeFrame(new Frame.Ask(5, 2000, new Request.Get(new byte[] {'a'})));
         assertThat(java.util.HexFormat.of().formatHex(bytes)).isEqualTo("00000007" + "42255c3e" + "0305d00f010161");
     }
 
     @Test
-    void theBytesOfWritesStayAsReleased() {
+    void writeRequestEncodingMatchesReleasedFormat() {
         Request.Tag tag = new Request.Tag(300, -5, 4, 2);
         byte[] key = {'a'};
         byte[] value = {'b'};
@@ -188,7 +192,7 @@ class FramesTest {
                                 new Request.Cas(tag, key, 7, value))
                         .stream()
                         .map(write -> java.util.HexFormat.of()
-                                .formatHex(bytesOf(new Frame.Ask(5, 2000, write)))
+                                .formatHex(encodeFrame(new Frame.Ask(5, 2000, write)))
                                 .substring(24)))
                 .containsExactly(
                         "02" + upToKey + "0162",
@@ -197,11 +201,11 @@ class FramesTest {
                         "05" + upToKey + "07" + "0162");
     }
 
-    private static boolean readsOrRefuses(byte[] bytes) {
+    private static boolean tryDecodeAndCheckRoundTrip(byte[] bytes) {
         try {
             Frame frame = Frames.read(bytes, 8, bytes.length - 8);
             if (!(frame instanceof Hello)) {
-                assertThat(bytesOf(frame)).isEqualTo(bytes);
+                assertThat(encodeFrame(frame)).isEqualTo(bytes);
             }
             return true;
         } catch (ProtocolException expected) {
@@ -211,18 +215,18 @@ class FramesTest {
         }
     }
 
-    static byte[] bytesOf(Frame frame) {
+    static byte[] encodeFrame(Frame frame) {
         BytesWriter out = new BytesWriter();
         Frames.write(out, frame);
         return out.toBytes();
     }
 
     /** Wraps the body in a frame with the correct length and checksum. */
-    static byte[] sealed(byte[] body) {
+    static byte[] frameWithValidChecksum(byte[] body) {
         BytesWriter out = new BytesWriter();
-        int start = Frames.begin(out, body[0]);
+        int start = Frames.startFrame(out, body[0]);
         out.raw(body, 1, body.length - 1);
-        Frames.end(out, start);
+        Frames.finishFrame(out, start);
         return out.toBytes();
     }
 }

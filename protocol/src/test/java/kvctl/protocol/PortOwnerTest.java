@@ -13,53 +13,57 @@ import org.junit.jupiter.api.condition.OS;
 /** Tests the check that prevents a token from being sent to a local port that another user owns. */
 class PortOwnerTest {
     private static final byte[] LOOPBACK = {127, 0, 0, 1};
-    private static final String EXACT = "0100007F";
-    private static final String MAPPED = "0000000000000000FFFF00000100007F";
-    private static final String ALL = "00000000000000000000000000000000";
+    private static final String LOOPBACK_IPV4_HEX = "0100007F";
+    private static final String LOOPBACK_IPV4_MAPPED_HEX = "0000000000000000FFFF00000100007F";
+    private static final String WILDCARD_HEX = "00000000000000000000000000000000";
 
-    private static boolean isOurs(PortOwner... listeners) {
-        return PortOwner.isHeldBy(1000, List.of(listeners), LOOPBACK);
+    private static boolean isTrusted(PortOwner... listeners) {
+        return PortOwner.isOwnedByUserOrRoot(1000, List.of(listeners), LOOPBACK);
     }
 
-    private static PortOwner of(String address, int userId) {
+    private static PortOwner listener(String address, int userId) {
         return new PortOwner(address, userId, "1");
     }
 
     @Test
-    void thePortOfAnotherUserIsNotOurs() {
-        assertThat(isOurs(of(EXACT, 1000))).isTrue();
-        assertThat(isOurs(of(MAPPED, 0))).isTrue();
-        assertThat(isOurs(of(MAPPED, 1001))).isFalse();
-        assertThat(isOurs()).isFalse();
+    void portOwnedByAnotherUserIsNotTrusted() {
+        assertThat(isTrusted(listener(LOOPBACK_IPV4_HEX, 1000))).isTrue();
+        assertThat(isTrusted(listener(LOOPBACK_IPV4_MAPPED_HEX, 0))).isTrue();
+        assertThat(isTrusted(listener(LOOPBACK_IPV4_MAPPED_HEX, 1001))).isFalse();
+        assertThat(isTrusted()).isFalse();
     }
 
     @Test
-    void whoListensOnTheVeryAddressCountsBeforeWhoListensOnAll() {
-        assertThat(isOurs(of(ALL, 1001), of(MAPPED, 1000))).isTrue();
-        assertThat(isOurs(of(ALL, 1000), of(EXACT, 1001))).isFalse();
-        assertThat(isOurs(of(ALL, 1001))).isFalse();
-        assertThat(PortOwner.isHeldBy(5, List.of(of("00000000000000000000000001000000", 5)), new byte[] {
-                    0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1
-                }))
+    void exactAddressListenerTakesPrecedenceOverWildcard() {
+        assertThat(isTrusted(listener(WILDCARD_HEX, 1001), listener(LOOPBACK_IPV4_MAPPED_HEX, 1000)))
+                .isTrue();
+        assertThat(isTrusted(listener(WILDCARD_HEX, 1000), listener(LOOPBACK_IPV4_HEX, 1001)))
+                .isFalse();
+        assertThat(isTrusted(listener(WILDCARD_HEX, 1001))).isFalse();
+        assertThat(PortOwner.isOwnedByUserOrRoot(
+                        5,
+                        List.of(listener("00000000000000000000000001000000", 5)),
+                        new byte[] {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}))
                 .isTrue();
     }
 
     @Test
     @EnabledOnOs(OS.LINUX)
-    void aPortIsFoundWhileSomebodyListens() throws IOException {
+    void loopbackPortIsTrustedOnlyWhileOwnSocketListens() throws IOException {
         int port;
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
             port = socket.getLocalPort();
-            assertThat(PortOwner.isOurs("localhost", port)).isTrue();
-            assertThat(PortOwner.isOurs("127.0.0.2", port))
+            assertThat(PortOwner.isTrustedEndpoint("localhost", port)).isTrue();
+            assertThat(PortOwner.isTrustedEndpoint("127.0.0.2", port))
                     .as("another address")
                     .isFalse();
-            assertThat(PortOwner.listeners(port)).hasSize(1);
+            assertThat(PortOwner.findListeners(port)).hasSize(1);
         }
-        assertThat(PortOwner.isOurs("127.0.0.1", port)).isFalse();
-        assertThat(PortOwner.isOurs("192.0.2.1", port)).isTrue();
-        try (ServerSocket all = new ServerSocket(0)) {
-            assertThat(PortOwner.isOurs("127.0.0.1", all.getLocalPort())).isTrue();
+        assertThat(PortOwner.isTrustedEndpoint("127.0.0.1", port)).isFalse();
+        assertThat(PortOwner.isTrustedEndpoint("192.0.2.1", port)).isTrue();
+        try (ServerSocket wildcardSocket = new ServerSocket(0)) {
+            assertThat(PortOwner.isTrustedEndpoint("127.0.0.1", wildcardSocket.getLocalPort()))
+                    .isTrue();
         }
     }
 }

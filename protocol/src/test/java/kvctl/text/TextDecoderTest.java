@@ -22,31 +22,31 @@ final class TextDecoderTest {
     /**
      * A text that is longer than the decoder's buffers, so that multi-byte characters are split at buffer boundaries.
      */
-    private static final String LONG = "put k \u00fc\u20ac\ud83d\ude00\r\n".repeat(5_000);
+    private static final String LONG_TEXT = "put k \u00fc\u20ac\ud83d\ude00\r\n".repeat(5_000);
 
     @Test
-    void textIsTheSameHoweverItWasSaved() throws IOException {
-        for (String text : List.of("", "a", "ab\n", "put a \u20ac", LONG, "x" + LONG)) {
+    void decodesUtf8AndUtf16WithOrWithoutByteOrderMark() throws IOException {
+        for (String text : List.of("", "a", "ab\n", "put a \u20ac", LONG_TEXT, "x" + LONG_TEXT)) {
             for (Charset charset : List.of(UTF_8, UTF_16LE, UTF_16BE)) {
-                assertThat(read(text.getBytes(charset))).isEqualTo(text);
-                assertThat(read(("\ufeff" + text).getBytes(charset))).isEqualTo(text);
+                assertThat(decodeAll(text.getBytes(charset))).isEqualTo(text);
+                assertThat(decodeAll(("\ufeff" + text).getBytes(charset))).isEqualTo(text);
             }
         }
     }
 
     @Test
-    void whatIsNoTextIsRefusedWithItsPlace() {
-        assertRefused(
+    void rejectsInvalidInputWithLineAndColumn() {
+        assertRejected(
                 "a\r\nb\rc\n\u00fcber".getBytes(ISO_8859_1),
                 4,
                 1,
                 "the byte 0xFC is not UTF-8: save the text as UTF-8");
-        assertRefused((LONG + "Z\u00fcrich").getBytes(ISO_8859_1), 1, 7, "the byte 0xFC");
-        assertRefused(
-                (new String(LONG.getBytes(UTF_8), ISO_8859_1) + "M\u00fc").getBytes(ISO_8859_1), 5_001, 2, "0xFC");
-        assertRefused(new byte[] {(byte) 0xff, (byte) 0xfe, 'a', 0, 'b'}, 1, 2, "the byte 0x62 is not UTF-16");
-        assertRefused(new byte[] {0x1f, (byte) 0x8b, 8}, 1, 1, "this file is compressed");
-        assertRefused(new byte[] {'P', 'K', 3, 4, 20}, 1, 1, "this is a zip file");
+        assertRejected((LONG_TEXT + "Z\u00fcrich").getBytes(ISO_8859_1), 1, 7, "the byte 0xFC");
+        assertRejected(
+                (new String(LONG_TEXT.getBytes(UTF_8), ISO_8859_1) + "M\u00fc").getBytes(ISO_8859_1), 5_001, 2, "0xFC");
+        assertRejected(new byte[] {(byte) 0xff, (byte) 0xfe, 'a', 0, 'b'}, 1, 2, "the byte 0x62 is not UTF-16");
+        assertRejected(new byte[] {0x1f, (byte) 0x8b, 8}, 1, 1, "this file is compressed");
+        assertRejected(new byte[] {'P', 'K', 3, 4, 20}, 1, 1, "this is a zip file");
     }
 
     /**
@@ -54,7 +54,7 @@ final class TextDecoderTest {
      * for the result of its first line.
      */
     @Test
-    void aLineOfAPipeIsReadBeforeTheNextOneIsThere() throws IOException {
+    void readsLineFromPipeWithoutWaitingForNextLine() throws IOException {
         try (PipedOutputStream out = new PipedOutputStream();
                 BufferedReader lines = new BufferedReader(new TextDecoder(new PipedInputStream(out)))) {
             for (String line : List.of("get a", "get \u20ac")) {
@@ -66,10 +66,11 @@ final class TextDecoderTest {
         }
     }
 
-    private static String read(byte[] bytes) throws IOException {
-        int cut = Math.min(1, bytes.length); // Simulate a short read, which any stream may return.
+    private static String decodeAll(byte[] bytes) throws IOException {
+        int splitOffset = Math.min(1, bytes.length); // Simulate a short read, which any stream may return.
         try (TextDecoder text = new TextDecoder(new SequenceInputStream(
-                new ByteArrayInputStream(bytes, 0, cut), new ByteArrayInputStream(bytes, cut, bytes.length - cut)))) {
+                new ByteArrayInputStream(bytes, 0, splitOffset),
+                new ByteArrayInputStream(bytes, splitOffset, bytes.length - splitOffset)))) {
             StringBuilder all = new StringBuilder();
             for (int c = text.read(); c >= 0; c = text.read()) {
                 all.append((char) c);
@@ -78,9 +79,10 @@ final class TextDecoderTest {
         }
     }
 
-    private static void assertRefused(byte[] bytes, int line, int column, String message) {
-        TextDecoder.Unreadable refused = catchThrowableOfType(TextDecoder.Unreadable.class, () -> read(bytes));
-        assertThat(refused).hasMessageContaining(message);
-        assertThat(List.of(refused.line(), refused.column())).containsExactly(line, column);
+    private static void assertRejected(byte[] bytes, int line, int column, String message) {
+        TextDecoder.UnreadableTextException exception =
+                catchThrowableOfType(TextDecoder.UnreadableTextException.class, () -> decodeAll(bytes));
+        assertThat(exception).hasMessageContaining(message);
+        assertThat(List.of(exception.line(), exception.column())).containsExactly(line, column);
     }
 }

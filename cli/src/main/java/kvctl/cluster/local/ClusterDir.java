@@ -452,7 +452,7 @@ public record ClusterDir(Path root) {
             Path file = folder.resolve(name);
             try {
                 if (file.toFile().exists()) {
-                    return Tokens.first(TextDecoder.read(file));
+                    return Tokens.parseFirst(TextDecoder.readFile(file));
                 }
             } catch (IOException e) {
                 continue;

@@ -189,8 +189,9 @@ public final class StagingDirectory implements AutoCloseable {
         if (left - bytes < DiskWatermarks.LITTLE_DISK_BYTES) {
             throw new UserException(
                     ExitCode.CONFIG,
-                    "There is not enough space on the disk: " + SizeText.of(left) + " are free at " + cluster.root()
-                            + ", and running nodes need " + SizeText.of(DiskWatermarks.LITTLE_DISK_BYTES) + " of that.",
+                    "There is not enough space on the disk: " + SizeText.format(left) + " are free at " + cluster.root()
+                            + ", and running nodes need " + SizeText.format(DiskWatermarks.LITTLE_DISK_BYTES)
+                            + " of that.",
                     "kvctl checkpoint list shows the size of each checkpoint");
         }
     }

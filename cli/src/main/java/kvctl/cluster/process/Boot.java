@@ -346,7 +346,7 @@ public final class Boot {
     }
 
     private String notReady(long waitedMs) {
-        return "Cluster '" + dir.name() + "' is not ready after " + Durations.text(waitedMs) + ": ";
+        return "Cluster '" + dir.name() + "' is not ready after " + Durations.format(waitedMs) + ": ";
     }
 
     /**

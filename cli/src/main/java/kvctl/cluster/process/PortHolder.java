@@ -42,7 +42,7 @@ public record PortHolder(long pid, String command) {
     }
 
     public static Optional<PortHolder> of(int port) {
-        Set<String> sockets = PortOwner.listeners(port).stream()
+        Set<String> sockets = PortOwner.findListeners(port).stream()
                 .map(listener -> "socket:[" + listener.inode() + "]")
                 .collect(Collectors.toSet());
         if (sockets.isEmpty()) {

@@ -135,7 +135,7 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
                 : waiting.stream().map(node -> List.of(id(node), id(leader))).toList();
         int needed = leader == null ? group.majority() : 2;
         List<Fault> rules = Partitions.rules(faults, isLate);
-        if (bonds.stream().anyMatch(bond -> QuorumHealth.mostTogether(rules, bond) >= needed)) {
+        if (bonds.stream().anyMatch(bond -> QuorumHealth.maxConnectedNodes(rules, bond) >= needed)) {
             return null;
         }
         List<FaultStatus> guilty = faults.stream()

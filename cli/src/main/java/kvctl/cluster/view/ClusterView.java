@@ -213,7 +213,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
                 .filter(id -> node(id) != null && node(id).isUp())
                 .toList();
         return able.size() >= group.majority()
-                        && QuorumHealth.mostTogether(Partitions.rules(inForce, isLate), able) < group.majority()
+                        && QuorumHealth.maxConnectedNodes(Partitions.rules(inForce, isLate), able) < group.majority()
                 ? Partitions.between(inForce, isLate, able)
                 : List.of();
     }
@@ -224,7 +224,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
 
     /** Returns the number of shards whose group has a leader. */
     public int servedShards() {
-        if (map.isOfPrograms() && quorum(map.groups().get(0)).isUntold()) {
+        if (map.isOfPrograms() && quorum(map.groups().get(0)).rolesUnknown()) {
             return 1; // The external program reports no roles, so assume that it serves its shard.
         }
         int served = 0;
@@ -276,7 +276,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
         }
         for (ShardMap.Group group : groups()) {
             Node leader = leader(group.groupId());
-            if (quorum(group).isUntold()) {
+            if (quorum(group).rolesUnknown()) {
                 continue;
             } else if (leader == null) {
                 return group.name() + " has no leader";

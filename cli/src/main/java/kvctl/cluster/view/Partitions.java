@@ -69,7 +69,7 @@ public final class Partitions {
                 .map(fault -> fault.id()
                         + (fault.description().isEmpty()
                                 ? ""
-                                : " (" + Bytes.shown(Bytes.of(fault.description()), false) + ")"))
+                                : " (" + Bytes.toPrintable(Bytes.of(fault.description()), false) + ")"))
                 .distinct()
                 .toList();
         boolean isOne = names.size() == 1;

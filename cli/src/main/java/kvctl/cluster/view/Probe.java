@@ -88,7 +88,7 @@ public final class Probe {
     private static Frame receive(DataInputStream in) throws IOException, ProtocolException {
         byte[] bytes = new byte[Frames.HEADER_BYTES];
         in.readFully(bytes);
-        int length = Frames.bodyLength(bytes, 0, Limits.FRAME_MAX_BYTES);
+        int length = Frames.readBodyLength(bytes, 0, Limits.MAX_FRAME_BYTES);
         bytes = Arrays.copyOf(bytes, Frames.HEADER_BYTES + length);
         in.readFully(bytes, Frames.HEADER_BYTES, length);
         return Frames.read(bytes, Frames.HEADER_BYTES, length);

@@ -42,8 +42,8 @@ public final class Access {
     private final List<String> data;
 
     private Access(String admin, String data) {
-        this.admin = Tokens.all(admin);
-        this.data = Tokens.all(data);
+        this.admin = Tokens.parseAll(admin);
+        this.data = Tokens.parseAll(data);
     }
 
     /**
@@ -54,7 +54,8 @@ public final class Access {
     public static Access read(Path folder) throws IOException {
         Path dataFile = folder.resolve(DATA_FILE);
         Access access = new Access(
-                TextDecoder.read(folder.resolve(ADMIN_FILE)), Files.exists(dataFile) ? TextDecoder.read(dataFile) : "");
+                TextDecoder.readFile(folder.resolve(ADMIN_FILE)),
+                Files.exists(dataFile) ? TextDecoder.readFile(dataFile) : "");
         if (access.admin.isEmpty()) {
             throw new IOException(folder.resolve(ADMIN_FILE) + " is empty");
         }

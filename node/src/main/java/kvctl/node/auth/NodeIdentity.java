@@ -43,7 +43,7 @@ public record NodeIdentity(
      */
     public Hello hello(Topology.Node peer) {
         Hello hello = Hello.ofPeer(clusterId, node.id(), node.name(), incarnation);
-        boolean safe = tls != null || PortOwner.isOurs(peer.host(), peer.port());
+        boolean safe = tls != null || PortOwner.isTrustedEndpoint(peer.host(), peer.port());
         return access.ofPeers().isEmpty() || !safe ? hello : hello.withToken(access.ofPeers());
     }
 

@@ -133,7 +133,7 @@ public final class ControlMessageCodec {
     }
 
     private static int readShard(BytesReader in) throws ProtocolException {
-        return in.varint(Limits.SHARDS_MAX - 1);
+        return in.varint(Limits.MAX_SHARDS - 1);
     }
 
     private static int readId(BytesReader in) throws ProtocolException {

@@ -105,7 +105,7 @@ sealed interface ControllerCommand {
                 return new Reconfigure(id, in.u64(), ConfigurationCodec.readChange(in));
             }
             case Kind.MOVED -> {
-                return new Moved(in.varint(Limits.SHARDS_MAX - 1), in.varint());
+                return new Moved(in.varint(Limits.MAX_SHARDS - 1), in.varint());
             }
             case Kind.STEER -> {
                 boolean changesPaused = in.bool();

@@ -37,7 +37,7 @@ public final class ReplicaDiagnostics {
                 status.lastApplied(),
                 status.firstLogIndex(),
                 status.lastLogIndex(),
-                turn.lastTermRuns(status.groupId(), Limits.SIGHT_STRETCHES_MAX).stream()
+                turn.lastTermRuns(status.groupId(), Limits.MAX_REPORTED_TERM_RANGES).stream()
                         .map(each -> new NodeSight.Stretch(each.firstIndex(), each.term()))
                         .toList(),
                 reads,

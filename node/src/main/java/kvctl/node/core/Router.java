@@ -211,12 +211,12 @@ final class Router {
         String problem = write.op() == Op.CAS && pending.ack() == Ack.LEADER
                 ? "A cas can't be acknowledged by the leader alone, because its result is known only when it is "
                         + "applied."
-                : Limits.problem(write.key(), write.value());
+                : Limits.validateWrite(write.key(), write.value());
         if (problem != null) {
             pending.answer(refused(Code.BAD_REQUEST, problem, 0));
             return;
         }
-        int shardId = Shards.of(write.key(), shards());
+        int shardId = Shards.forKey(write.key(), shards());
         int groupId = groupOf(shardId);
         Refused older = write.tag().isNamed() ? older(Hello.NAMES_WRITES, false) : null;
         Refused refusal = older == null ? refusal(groupId, shardId, write.op() == Op.DELETE) : older;
@@ -263,7 +263,7 @@ final class Router {
     private void restore(PendingRequest pending, Request.Restore restore) {
         int groupId = restore.shardId() < shards() ? groupOf(restore.shardId()) : ShardMap.NO_GROUP;
         boolean hasEnds = Response.Row.anyEnds(restore.rows());
-        Refused older = older(Hello.UPGRADES_SHARDS, false);
+        Refused older = older(Hello.SHARD_UPGRADE_VERSION, false);
         Refused refusal = older == null ? refusal(groupId, restore.shardId(), false) : older;
         if (refusal != null) {
             pending.answer(refusal);
@@ -283,7 +283,7 @@ final class Router {
             pending.answer(refused(Code.BAD_REQUEST, problem, 0));
             return;
         }
-        int shardId = Shards.of(transact.key(), shards());
+        int shardId = Shards.forKey(transact.key(), shards());
         int groupId = groupOf(shardId);
         boolean onlyDeletes = txn.writes().stream().allMatch(write -> write.action() == Txn.Action.DELETE);
         Refused older = older(Hello.KEEPS_TIME, false);
@@ -345,8 +345,8 @@ final class Router {
     private void watch(PendingRequest pending, Request.Watch watch) {
         int groupId = watch.shardId() < shards() ? groupOf(watch.shardId()) : ShardMap.NO_GROUP;
         Refused refusal = groups.machines().containsKey(groupId) ? older(Hello.KEEPS_TIME, false) : notHere(groupId);
-        if (watch.watched().length > Limits.KEY_MAX_BYTES) {
-            pending.answer(refused(Code.BAD_REQUEST, Limits.keyProblem(watch.watched()), 0));
+        if (watch.watched().length > Limits.MAX_KEY_BYTES) {
+            pending.answer(refused(Code.BAD_REQUEST, Limits.validateKey(watch.watched()), 0));
         } else if (refusal != null) {
             pending.answer(refusal);
         } else if (!timekeeper.begin(groupId, watch.shardId(), waiting(pending, groupId))) {
@@ -412,13 +412,13 @@ final class Router {
     }
 
     int groupOf(byte[] key) {
-        return groupOf(Shards.of(key, shards()));
+        return groupOf(Shards.forKey(key, shards()));
     }
 
     private void get(PendingRequest pending, Request.Get get) {
-        String problem = Limits.keyProblem(get.key());
+        String problem = Limits.validateKey(get.key());
         if (problem == null) {
-            read(pending, Shards.of(get.key(), shards()));
+            read(pending, Shards.forKey(get.key(), shards()));
         } else {
             pending.answer(refused(Code.BAD_REQUEST, problem, 0));
         }
@@ -429,8 +429,8 @@ final class Router {
         if (scan.shardId() < 0 || scan.shardId() >= shards) {
             String message = "There is no shard %d; shards are 0 to %d.".formatted(scan.shardId(), shards - 1);
             pending.answer(refused(Code.BAD_REQUEST, message, 0));
-        } else if (scan.limit() < 1 || scan.limit() > Limits.PAGE_ROWS_MAX && scan.limit() != Request.Scan.COUNT) {
-            String message = "A page must have 1 to %d rows, not %d.".formatted(Limits.PAGE_ROWS_MAX, scan.limit());
+        } else if (scan.limit() < 1 || scan.limit() > Limits.MAX_PAGE_ROWS && scan.limit() != Request.Scan.COUNT) {
+            String message = "A page must have 1 to %d rows, not %d.".formatted(Limits.MAX_PAGE_ROWS, scan.limit());
             pending.answer(refused(Code.BAD_REQUEST, message, 0));
         } else {
             read(pending, scan.shardId());
@@ -480,7 +480,7 @@ final class Router {
     /** Returns the shard that a get, scan or watch reads, or -1 for any other request. */
     private int shardRead(Request request) {
         if (request instanceof Request.Get get) {
-            return Shards.of(get.key(), shards());
+            return Shards.forKey(get.key(), shards());
         } else if (request instanceof Request.Scan scan) {
             return scan.shardId();
         }
@@ -499,7 +499,7 @@ final class Router {
      */
     private void serve(RequestCallback waiting, Request.Get get, boolean mayWait) {
         int groupId = waiting.groupId();
-        int shardId = Shards.of(get.key(), shards());
+        int shardId = Shards.forKey(get.key(), shards());
         KvMachine machine = groups.machines().get(groupId);
         if (mayWait && timekeeper.endFirst(groupId, shardId, get.key(), waiting)) {
             return;

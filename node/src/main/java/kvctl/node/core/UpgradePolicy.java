@@ -30,9 +30,9 @@ final class UpgradePolicy {
     private boolean mayUpgrade(boolean isTransaction) {
         if (groups.machines().values().stream().anyMatch(KvMachine::hasUpgradedShard)) {
             // A node that has been down since this one started must not delay the remaining shards.
-            return report.older(Hello.UPGRADES_SHARDS, false) == null;
+            return report.older(Hello.SHARD_UPGRADE_VERSION, false) == null;
         }
-        return (isTransaction || groups.wasFoundedWith(Hello.UPGRADES_SHARDS))
-                && report.allNodesSupport(Hello.UPGRADES_SHARDS);
+        return (isTransaction || groups.wasFoundedWith(Hello.SHARD_UPGRADE_VERSION))
+                && report.allNodesSupport(Hello.SHARD_UPGRADE_VERSION);
     }
 }

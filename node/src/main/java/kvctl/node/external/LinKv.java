@@ -65,7 +65,7 @@ final class LinKv {
     }
 
     private static JsonNode json(byte[] bytes) throws MaelstromMessage.Malformed {
-        String text = Bytes.utf8OrNull(bytes);
+        String text = Bytes.decodeUtf8OrNull(bytes);
         if (text == null) {
             throw new MaelstromMessage.Malformed("Keys and values of a program must be UTF-8 text, as JSON is.", null);
         }

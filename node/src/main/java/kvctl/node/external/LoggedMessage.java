@@ -66,7 +66,7 @@ public record LoggedMessage(
 
     /** Truncates text from a program and escapes it so that it is safe to print. */
     public static String shown(String text, int most) {
-        return Bytes.shown(Bytes.of(cut(text, most)), false);
+        return Bytes.toPrintable(Bytes.of(cut(text, most)), false);
     }
 
     /** Parses a log line that has no trailing newline. Returns null if the line is corrupt. */

@@ -119,7 +119,7 @@ final class MaelstromDriver implements ProgramDriver {
         try {
             return piped.initialised.get(limitMs, TimeUnit.MILLISECONDS);
         } catch (TimeoutException | ExecutionException e) {
-            return whyNoInit(actor.name() + " has sent no init_ok in " + Durations.text(limitMs), piped);
+            return whyNoInit(actor.name() + " has sent no init_ok in " + Durations.format(limitMs), piped);
         }
     }
 

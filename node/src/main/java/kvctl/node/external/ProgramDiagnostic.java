@@ -42,7 +42,7 @@ public record ProgramDiagnostic(long atMs, String node, Kind kind, String text) 
     }
 
     public ProgramDiagnostic {
-        text = Bytes.shown(Bytes.of(text), false);
+        text = Bytes.toPrintable(Bytes.of(text), false);
     }
 
     /**

@@ -111,7 +111,7 @@ record ProgramStatusHandler(ProgramHost stage, ProgramNode actor) {
                 commit(),
                 first(),
                 last(),
-                stretches.subList(Math.max(0, stretches.size() - Limits.SIGHT_STRETCHES_MAX), stretches.size()),
+                stretches.subList(Math.max(0, stretches.size() - Limits.MAX_REPORTED_TERM_RANGES), stretches.size()),
                 0,
                 commit(),
                 List.of());

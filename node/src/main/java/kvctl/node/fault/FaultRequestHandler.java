@@ -15,7 +15,7 @@ import kvctl.protocol.Response.Code;
  * loop or disk is stalled or its inbox is full.
  */
 public final class FaultRequestHandler {
-    private static final Pattern ID = Pattern.compile("[A-Za-z0-9._-]{1," + Limits.FAULT_ID_MAX + "}");
+    private static final Pattern ID = Pattern.compile("[A-Za-z0-9._-]{1," + Limits.MAX_FAULT_ID_LENGTH + "}");
 
     private final String name;
     private final Faults faults;
@@ -75,18 +75,19 @@ public final class FaultRequestHandler {
     private String problem(Request.InjectFault inject) {
         if (!ID.matcher(inject.id()).matches()) {
             return "The id of a fault must have 1 to %d letters, digits, dots, hyphens and underscores, not '%s'."
-                    .formatted(Limits.FAULT_ID_MAX, inject.id());
+                    .formatted(Limits.MAX_FAULT_ID_LENGTH, inject.id());
         }
-        if (inject.description().length() > Limits.FAULT_TEXT_MAX) {
-            return "The description of a fault can have at most %d characters.".formatted(Limits.FAULT_TEXT_MAX);
+        if (inject.description().length() > Limits.MAX_FAULT_DESCRIPTION_LENGTH) {
+            return "The description of a fault can have at most %d characters."
+                    .formatted(Limits.MAX_FAULT_DESCRIPTION_LENGTH);
         }
         if (inject.forMs() < 0 || inject.forMs() > Integer.MAX_VALUE) {
             return "The duration of a fault must be 0 (until it is healed) to %d ms.".formatted(Integer.MAX_VALUE);
         }
         int beside = faults.rulesBeside(inject.id());
-        if (beside < 0 || beside + inject.rules().size() > Limits.FAULT_RULES_MAX) {
+        if (beside < 0 || beside + inject.rules().size() > Limits.MAX_FAULT_RULES) {
             return "%s allows at most %d faults with %d rules; heal some first."
-                    .formatted(name, Limits.FAULTS_MAX, Limits.FAULT_RULES_MAX);
+                    .formatted(name, Limits.MAX_ACTIVE_FAULTS, Limits.MAX_FAULT_RULES);
         }
         return problem(inject.rules());
     }

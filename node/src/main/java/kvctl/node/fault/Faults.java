@@ -251,7 +251,7 @@ public final class Faults {
      * new and the limit on faults has been reached.
      */
     int rulesBeside(String id) {
-        if (injected.size() >= Limits.FAULTS_MAX && !injected.containsKey(id)) {
+        if (injected.size() >= Limits.MAX_ACTIVE_FAULTS && !injected.containsKey(id)) {
             return -1;
         }
         int rules = 0;

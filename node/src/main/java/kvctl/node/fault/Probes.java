@@ -13,7 +13,7 @@ public final class Probes {
     private final ArrayDeque<Arrival> arrivals = new ArrayDeque<>();
 
     public synchronized void arrived(int from, long number, long nowMs) {
-        if (arrivals.size() == Limits.PROBES_MAX) {
+        if (arrivals.size() == Limits.MAX_RETAINED_PROBES) {
             arrivals.poll();
         }
         arrivals.add(new Arrival(from, number, nowMs));

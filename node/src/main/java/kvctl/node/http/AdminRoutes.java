@@ -129,7 +129,7 @@ final class AdminRoutes {
                             costs.join(),
                             node.machine().backupMs(),
                             node.machine().ends(),
-                            Build.THIS));
+                            Build.CURRENT));
             return Answer.of(
                     HttpResponseStatus.OK, METRICS, Exposition.of(figures).getBytes(UTF_8));
         });

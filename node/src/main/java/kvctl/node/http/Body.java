@@ -12,7 +12,7 @@ import kvctl.protocol.Limits;
  * large requests (HAZARDS A1).
  */
 public final class Body {
-    static final int MAX_BYTES = Limits.VALUE_MAX_BYTES + Limits.KEY_MAX_BYTES;
+    static final int MAX_BYTES = Limits.MAX_VALUE_BYTES + Limits.MAX_KEY_BYTES;
 
     /** Bodies up to this size need no memory reservation. */
     private static final int SMALL_BYTES = 16 << 10;

@@ -177,7 +177,7 @@ final class Exposition {
     private void host(Figures figures) {
         Build build = figures.host().build();
         family("kvctl_build_info", GAUGE, "The release that the node runs, and its commit.");
-        sample("kvctl_build_info", "version", build.number(), "commit", build.commit())
+        sample("kvctl_build_info", "version", build.version(), "commit", build.commit())
                 .value(1);
         Tls.Ends ends = figures.host().ends();
         if (ends != null) {
@@ -214,7 +214,7 @@ final class Exposition {
                 .toList();
         for (ShardMap.Group group : groups) {
             QuorumHealth majority = QuorumHealth.of(group, figures.replicas(group.groupId()), List.of());
-            sample("kvctl_group_can_lose", "group", group.name()).value(majority.spare());
+            sample("kvctl_group_can_lose", "group", group.name()).value(majority.tolerableFailures());
         }
         family("kvctl_group_nodes", GAUGE, "Nodes that the group has when none is missing.");
         groups.forEach(group -> sample("kvctl_group_nodes", "group", group.name())

@@ -304,7 +304,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             return;
         }
         ShardMap map = node.map();
-        int shardId = Shards.of(ask.key(), map.shardGroups().length);
+        int shardId = Shards.forKey(ask.key(), map.shardGroups().length);
         // During a migration, it is unknown which of the two groups serves the shard.
         boolean moves = map.movingTo()[shardId] != ShardMap.NO_GROUP;
         boolean redirects =

@@ -307,7 +307,7 @@ record KeyRequest(
 
     /** Returns the requested TTL in milliseconds, or 0 if none was given. */
     long ttlMs() {
-        return said.containsKey("ttl") ? DurationText.parseSecondsMs(said.get("ttl")) : 0;
+        return said.containsKey("ttl") ? DurationText.parseMsDefaultSeconds(said.get("ttl")) : 0;
     }
 
     /** Returns the amount that an increment adds, or null if the {@code by} parameter is not an integer. */

@@ -70,7 +70,7 @@ record TxnRequest(Txn txn, RequestId id) {
         }
 
         long ttlMs() throws HttpException {
-            long ttlMs = DurationText.parseSecondsMs(text("ttl"));
+            long ttlMs = DurationText.parseMsDefaultSeconds(text("ttl"));
             if (ttlMs < 1) {
                 throw bad("The ttl of " + place + " is not a time such as 500ms, 30s or 2h");
             }
@@ -123,8 +123,8 @@ record TxnRequest(Txn txn, RequestId id) {
             Fields fields = new Fields(list + "[" + steps.size() + "]", new TreeMap<>());
             expect(in.currentToken() == JsonToken.START_OBJECT, fields.place + " is not an object");
             expect(
-                    steps.size() < Limits.TXN_STEPS_MAX,
-                    "'" + list + "' has more than " + Limits.TXN_STEPS_MAX + " items");
+                    steps.size() < Limits.MAX_TXN_STEPS,
+                    "'" + list + "' has more than " + Limits.MAX_TXN_STEPS + " items");
             for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {
                 JsonToken token = in.nextToken();
                 expect(

@@ -61,12 +61,12 @@ record CachedResult(int kind, long number, long index, long detail, int fingerpr
             case UNCHANGED -> new Response.Unchanged(number, detail, groupId, index);
             case COMMITTED -> new Response.Committed(number, detail, groupId, index);
             case UNMET -> new Response.Unmet((int) (detail % PLACES), number, detail / PLACES, groupId, index);
-            case TOO_LARGE -> refused(Limits.valueProblem(number));
+            case TOO_LARGE -> refused(Limits.validateValueSize(number));
             case NO_INTEGER -> refused(Txn.NO_INTEGER);
             case OVERFLOW -> refused(Txn.OVERFLOW);
             case TOUCHES_TOO_MUCH ->
                 refused("A transaction can read and write %s of values at most, so nothing was written."
-                        .formatted(SizeText.of(Limits.TXN_TOUCHED_MAX_BYTES)));
+                        .formatted(SizeText.format(Limits.MAX_TXN_ACCESSED_BYTES)));
             default -> throw new IllegalStateException("unknown kind of result " + kind);
         };
     }

@@ -40,7 +40,7 @@ import kvctl.storage.Tables;
  * <p>A write results in {@link Response.Written}, {@link Response.Unchanged} (a CAS or delete that found a different
  * version or no key) or {@link Response.Refused}. The rejection codes are WRONG_GROUP if the group does not serve the
  * shard at that entry, in which case the write has no effect at all (HAZARDS G4); BAD_REQUEST for an append that would
- * exceed {@link Limits#VALUE_MAX_BYTES} or for a reused request id; and SESSION_EXPIRED if the results of earlier
+ * exceed {@link Limits#MAX_VALUE_BYTES} or for a reused request id; and SESSION_EXPIRED if the results of earlier
  * attempts have been evicted (HAZARDS E4). A corrupt row or an undecodable command throws an exception, which stops the
  * node.
  *
@@ -383,7 +383,7 @@ public final class KvMachine implements StateMachine {
         }
         boolean appends = write.op() == Op.APPEND;
         byte[] value = appends ? KvRows.appended(old, write.value()) : write.value();
-        if (value.length > Limits.VALUE_MAX_BYTES) {
+        if (value.length > Limits.MAX_VALUE_BYTES) {
             return new CachedResult(CachedResult.TOO_LARGE, value.length, index);
         }
         shard.version++;
@@ -418,8 +418,8 @@ public final class KvMachine implements StateMachine {
     }
 
     /**
-     * Reads one page of a shard. A page has at most {@link Limits#PAGE_ROWS_MAX} rows and ends with the row that
-     * reaches {@link Limits#PAGE_BYTES}. The next page starts right after the last key of this one.
+     * Reads one page of a shard. A page has at most {@link Limits#MAX_PAGE_ROWS} rows and ends with the row that
+     * reaches {@link Limits#TARGET_PAGE_BYTES}. The next page starts right after the last key of this one.
      *
      * @return {@link Response.Page}; {@link Response.Counted} with the key to continue from if only expired keys were
      *     found; or {@link Response.Refused} if the limit is below 1 or, with WRONG_GROUP, if this group does not serve
@@ -436,7 +436,7 @@ public final class KvMachine implements StateMachine {
             return wrongGroup(shard);
         }
         shard.reads++;
-        PageReader page = read(shard, scan, Math.min(scan.limit(), Limits.PAGE_ROWS_MAX), false);
+        PageReader page = read(shard, scan, Math.min(scan.limit(), Limits.MAX_PAGE_ROWS), false);
         return page.hasMore()
                         && page.count
                                 == 0 // Clients continue after the last row of a page, so an unfinished scan without
@@ -448,7 +448,7 @@ public final class KvMachine implements StateMachine {
     private PageReader read(Shard shard, Request.Scan scan, int limit, boolean counts) {
         byte[] prefix = Shard.rowKey(shard.id, scan.prefix());
         byte[] from = Shard.rowKey(shard.id, scan.from());
-        PageReader.Bounds bounds = new PageReader.Bounds(limit, Limits.PAGE_BYTES, counts);
+        PageReader.Bounds bounds = new PageReader.Bounds(limit, Limits.TARGET_PAGE_BYTES, counts);
         PageReader page =
                 new PageReader(rows, prefix, bounds, shard.timeMs, shard.timeAt(nowMs.getAsLong()), shard.versionFloor);
         kv.scan(Arrays.compareUnsigned(from, prefix) < 0 ? prefix : from, page);
@@ -473,7 +473,7 @@ public final class KvMachine implements StateMachine {
         if (scan.prefix().length == 0 && scan.from().length == 0) {
             return new Response.Counted(shard.keys, NOTHING, shard.version, groupId, lastApplied);
         }
-        PageReader page = read(shard, scan, Limits.PAGE_ROWS_MAX, true);
+        PageReader page = read(shard, scan, Limits.MAX_PAGE_ROWS, true);
         return new Response.Counted(page.count, page.next, shard.version, groupId, lastApplied);
     }
 
@@ -570,7 +570,7 @@ public final class KvMachine implements StateMachine {
             byte[] old = kv.get(Shard.rowKey(shardId, write.key()));
             int sizeBytes = write.value().length + (old == null ? 0 : old.length);
             // Leave a margin, because other appends to this key may be in flight.
-            return sizeBytes < Limits.VALUE_MAX_BYTES / 2;
+            return sizeBytes < Limits.MAX_VALUE_BYTES / 2;
         }
         return write.op() == Op.PUT || write.op() == Op.DELETE && write.expectedVersion() == 0;
     }

@@ -61,7 +61,7 @@ final class PageReader implements RowVisitor {
         if (!startsWith(key, prefix)) {
             return false;
         }
-        if (count == bounds.rows || bytes >= Limits.PAGE_BYTES || passedBytes >= bounds.endedBytes) {
+        if (count == bounds.rows || bytes >= Limits.TARGET_PAGE_BYTES || passedBytes >= bounds.endedBytes) {
             next = Arrays.copyOfRange(key, Shard.KEY_BYTES, key.length);
             return false;
         }

@@ -127,7 +127,7 @@ public final class RecentEvents {
             long found = 0;
             long upTo = version;
             for (Kept each : newest(version, Long.MAX_VALUE)) {
-                if (found >= Limits.PAGE_BYTES && each.version != upTo) {
+                if (found >= Limits.TARGET_PAGE_BYTES && each.version != upTo) {
                     break;
                 }
                 upTo = each.version;

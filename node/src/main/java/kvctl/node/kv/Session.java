@@ -8,7 +8,7 @@ import kvctl.protocol.ProtocolException;
 
 /**
  * A client session in one shard, which caches the results of the writes that the client may still retry (HAZARDS E3).
- * Writes may arrive in any order within a window of {@link Limits#SESSION_WINDOW} sequence numbers. A write beyond the
+ * Writes may arrive in any order within a window of {@link Limits#MAX_SESSION_IN_FLIGHT} sequence numbers. A write beyond the
  * window evicts the oldest results, and retries of those writes are then correctly rejected as "outcome unknown". The
  * results are held in sorted parallel arrays, because there are many of them and they are searched on every write.
  */
@@ -61,7 +61,7 @@ final class Session {
      * that fall out of the window.
      */
     void keep(long seq, long tagAnsweredBelow, CachedResult result) {
-        answeredBelow = Math.max(answeredBelow, Math.max(tagAnsweredBelow, seq - Limits.SESSION_WINDOW + 1));
+        answeredBelow = Math.max(answeredBelow, Math.max(tagAnsweredBelow, seq - Limits.MAX_SESSION_IN_FLIGHT + 1));
         while (from < to && seqs[from] < answeredBelow) {
             from++;
         }

@@ -12,7 +12,7 @@ public final class ShardView implements AutoCloseable {
     private static final byte[] NOTHING = new byte[0];
 
     /** Expired keys are never deleted from a point-in-time view, so a page must be able to skip any number of them. */
-    private static final PageReader.Bounds PAGE = new PageReader.Bounds(Limits.PAGE_ROWS_MAX, Long.MAX_VALUE, false);
+    private static final PageReader.Bounds PAGE = new PageReader.Bounds(Limits.MAX_PAGE_ROWS, Long.MAX_VALUE, false);
 
     private final TablesView tables;
     private final KvRows rows;

@@ -66,13 +66,13 @@ final class TxnExecutor {
             Key key = key(condition.key());
             if (!holds(condition, key)) {
                 return CachedResult.unmet(i, shard.versionOf(key.oldRow), shard.version, index);
-            } else if (touchedBytes > Limits.TXN_TOUCHED_MAX_BYTES) {
+            } else if (touchedBytes > Limits.MAX_TXN_ACCESSED_BYTES) {
                 return refused(CachedResult.TOUCHES_TOO_MUCH);
             }
         }
         for (Txn.Write write : txn.writes()) {
             CachedResult refusal = write(write);
-            if (refusal != null || touchedBytes > Limits.TXN_TOUCHED_MAX_BYTES) {
+            if (refusal != null || touchedBytes > Limits.MAX_TXN_ACCESSED_BYTES) {
                 return refusal == null ? refused(CachedResult.TOUCHES_TOO_MUCH) : refusal;
             }
         }
@@ -145,7 +145,7 @@ final class TxnExecutor {
     private CachedResult append(Key key, byte[] more) {
         byte[] before = key.value == null ? NOTHING : key.value;
         int length = before.length + more.length;
-        if (length > Limits.VALUE_MAX_BYTES) {
+        if (length > Limits.MAX_VALUE_BYTES) {
             return new CachedResult(CachedResult.TOO_LARGE, length, index);
         }
         return set(key, ByteBuffer.allocate(length).put(before).put(more).array(), key.endMs);

@@ -138,7 +138,7 @@ public final class NodeEventLog implements Outbox {
      * {@link NodeSight.Event}.
      */
     public void add(String kind, int groupId, long term, int peerId, long value, String text) {
-        if (events.size() == Limits.SIGHT_EVENTS_MAX) {
+        if (events.size() == Limits.MAX_DIAGNOSTIC_EVENTS) {
             events.remove();
         }
         events.add(new NodeSight.Event(++number, wallMs.getAsLong(), kind, groupId, term, peerId, value, text));

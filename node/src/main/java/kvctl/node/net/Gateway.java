@@ -246,7 +246,7 @@ public final class Gateway {
     /** Returns whether this node has a replica of the key's shard and the shard is not migrating to another group. */
     public boolean holds(byte[] key) {
         ShardMap latest = map();
-        int shardId = Shards.of(key, latest.shardGroups().length);
+        int shardId = Shards.forKey(key, latest.shardGroups().length);
         ShardMap.Group owner = latest.owner(shardId);
         return latest.movingTo()[shardId] == ShardMap.NO_GROUP
                 && owner != null

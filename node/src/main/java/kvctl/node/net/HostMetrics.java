@@ -160,7 +160,7 @@ public final class HostMetrics {
         try {
             AtomicFile.replace(backupFile, backupMs + "\n");
         } catch (IOException e) {
-            LOG.warn("the time of the backup can't be kept in {}: {}", backupFile, FileError.why(e));
+            LOG.warn("the time of the backup can't be kept in {}: {}", backupFile, FileError.reason(e));
         }
     }
 }

@@ -90,7 +90,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
             if (frame instanceof Hello said) {
                 greet(ctx, said);
             } else {
-                FrameDecoder.refuse(channel, "the first frame must be a hello");
+                FrameDecoder.sendFailureAndClose(channel, "the first frame must be a hello");
             }
         } else if (frame instanceof Frame.Ask ask && hello.role() == Hello.Role.CLIENT) {
             ask(ask);
@@ -98,7 +98,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
             server.peerSpoke(hello.nodeId());
             server.inbox().offer(PeerCodec.readAll(peer.body(), hello.nodeId()));
         } else {
-            FrameDecoder.refuse(channel, "this frame is not for a connection of a " + hello.role());
+            FrameDecoder.sendFailureAndClose(channel, "this frame is not for a connection of a " + hello.role());
         }
     }
 
@@ -122,7 +122,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         server.strangers().met(channel);
         hello = said;
         isAdmin = server.access().roleOf(said.token()) == Access.Role.ADMIN;
-        ctx.pipeline().get(FrameDecoder.class).helloDone();
+        ctx.pipeline().get(FrameDecoder.class).completeHandshake();
         if (!server.faults().cutTo(place(said))) {
             // If a fault cuts this direction, the peer knows about it and does not wait for the reply.
             ctx.writeAndFlush(server.welcome(said));
@@ -278,11 +278,11 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         lastReadMs = RealClock.nowMs();
         FrameDecoder decoder = ctx.pipeline().get(FrameDecoder.class);
         if (hello != null && hello.role() == Hello.Role.CLIENT && decoder != null) {
-            int now = decoder.unfinishedBytes();
+            int now = decoder.bufferedBytes();
             long all = server.unfinished().addAndGet(now - unfinishedBytes);
             unfinishedBytes = now;
             if (now > 0 && all > UNFINISHED_BYTES) {
-                FrameDecoder.refuse(channel, "clients have begun too many large frames at a time");
+                FrameDecoder.sendFailureAndClose(channel, "clients have begun too many large frames at a time");
             }
         }
     }
@@ -298,9 +298,10 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
                 TlsOnly.closeAtOnce(channel);
             } else if (channel.isWritable()
                     && decoder != null
-                    && decoder.midFrame()
+                    && decoder.hasPartialFrame()
                     && nowMs - lastReadMs > framePatienceMs) {
-                FrameDecoder.refuse(channel, "a frame was begun and not ended for " + framePatienceMs + " ms");
+                FrameDecoder.sendFailureAndClose(
+                        channel, "a frame was begun and not ended for " + framePatienceMs + " ms");
             }
         });
     }

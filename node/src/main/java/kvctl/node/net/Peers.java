@@ -80,7 +80,7 @@ public final class Peers implements Core.Links {
     private final Executor helper;
     private final Faults faults;
     private final Runnable wake;
-    private final ArrayBlockingQueue<Probe> probes = new ArrayBlockingQueue<>(Limits.PROBES_MAX);
+    private final ArrayBlockingQueue<Probe> probes = new ArrayBlockingQueue<>(Limits.MAX_RETAINED_PROBES);
     private final AtomicLong allQueued = new AtomicLong();
     private final EventLoopGroup threads;
     /** The links indexed by node id. An element is null if there is no peer with that id. */
@@ -395,16 +395,16 @@ public final class Peers implements Core.Links {
         }
 
         private BytesWriter controlLane() {
-            controlStart = controlStart < 0 ? Frames.begin(control, Frames.PEER) : controlStart;
+            controlStart = controlStart < 0 ? Frames.startFrame(control, Frames.KIND_PEER) : controlStart;
             return control;
         }
 
         private BytesWriter logLane() {
             if (logStart >= 0 && log.size() - logStart > FRAME_SOFT_BYTES) {
-                Frames.end(log, logStart);
+                Frames.finishFrame(log, logStart);
                 logStart = -1;
             }
-            logStart = logStart < 0 ? Frames.begin(log, Frames.PEER) : logStart;
+            logStart = logStart < 0 ? Frames.startFrame(log, Frames.KIND_PEER) : logStart;
             return log;
         }
 
@@ -418,10 +418,10 @@ public final class Peers implements Core.Links {
             Channel to = channel;
             if (to != null) {
                 if (controlStart >= 0) {
-                    Frames.end(control, controlStart);
+                    Frames.finishFrame(control, controlStart);
                 }
                 if (logStart >= 0) {
-                    Frames.end(log, logStart);
+                    Frames.finishFrame(log, logStart);
                 }
                 long nowMs = RealClock.nowMs();
                 if (out.stuckMs(nowMs) > STUCK_MS || isSilent(nowMs)) {
@@ -438,7 +438,7 @@ public final class Peers implements Core.Links {
 
         private void write(Channel to, BytesWriter frames) {
             if (version >= Hello.SEALS) {
-                Frames.seal(frames);
+                Frames.addLengthChecks(frames);
             }
             if (frames.size() > 0) {
                 out.write(to, frames);
@@ -593,7 +593,7 @@ public final class Peers implements Core.Links {
                 // Only the inbound direction is cut: no hello reply can arrive, but the outbound direction must keep
                 // working. The peer's identity is then unverified, but messages from it are accepted only on the
                 // connection that it opens itself.
-                ctx.pipeline().get(FrameDecoder.class).helloDone();
+                ctx.pipeline().get(FrameDecoder.class).completeHandshake();
                 link.up(ctx.channel());
             }
         }
@@ -603,7 +603,7 @@ public final class Peers implements Core.Links {
             if (frame instanceof HelloReply reply && link.channel == null) {
                 String objection = self.objection(reply, link.peer);
                 if (objection == null) {
-                    ctx.pipeline().get(FrameDecoder.class).helloDone();
+                    ctx.pipeline().get(FrameDecoder.class).completeHandshake();
                     link.version = ((HelloReply.Accepted) reply).version();
                     link.up(ctx.channel());
                     link.refused = ((HelloReply.Accepted) reply).map() != null;

@@ -152,7 +152,7 @@ final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Tra
             transport.call(() -> listener.answered(answer.correlationId(), kept(answer.response())));
         } else if (frame instanceof HelloReply.Accepted accepted && !welcome) {
             welcome = true;
-            ctx.pipeline().get(FrameDecoder.class).helloDone();
+            ctx.pipeline().get(FrameDecoder.class).completeHandshake();
             transport.call(() -> listener.opened(accepted));
         } else {
             lastWords = frame instanceof HelloReply.Refused refused

@@ -38,7 +38,7 @@ final class ClusterCommands {
 
     CompletableFuture<Reply> run(RespSession caller, byte[][] words) {
         return switch (RedisCommand.upper(words[1]) + "/" + words.length) {
-            case "KEYSLOT/3" -> CompletableFuture.completedFuture(Reply.number(Shards.slot(words[2])));
+            case "KEYSLOT/3" -> CompletableFuture.completedFuture(Reply.number(Shards.hashSlot(words[2])));
             case "MYID/2" ->
                 CompletableFuture.completedFuture(Reply.text(id(node.node().id())));
             case "SLOTS/2" -> view(caller, this::slots);
@@ -251,7 +251,7 @@ final class ClusterCommands {
                 cluster_current_epoch:%d\r
                 cluster_my_epoch:%d\r
                 """.formatted(
-                        served == Shards.SLOTS ? "ok" : "fail",
+                        served == Shards.SLOT_COUNT ? "ok" : "fail",
                         slots,
                         served,
                         slots - served,

@@ -218,8 +218,8 @@ final class KeyRequests {
      */
     private CompletableFuture<Reply> setAll(byte[][] words) {
         List<byte[]> keys = RedisCommand.MSET.keys(words);
-        if (keys.size() > Limits.TXN_STEPS_MAX
-                || RespReader.bytes(words) > Limits.ENTRY_MAX_BYTES
+        if (keys.size() > Limits.MAX_TXN_STEPS
+                || RespReader.bytes(words) > Limits.MAX_ENTRY_BYTES
                 || Txn.apart(keys, node.map().shardGroups().length) != null) {
             return setEach(words);
         }

@@ -171,7 +171,7 @@ final class PubSub {
         long bytes = subscriptionBytes;
         int patternCount = patterns.size();
         for (Name name : new LinkedHashSet<>(names)) {
-            int most = name.isPattern() ? Glob.MAX_BYTES : Limits.KEY_MAX_BYTES;
+            int most = name.isPattern() ? Glob.MAX_BYTES : Limits.MAX_KEY_BYTES;
             if (name.bytes().capacity() > most) {
                 return Reply.error(
                         "ERR a " + (name.isPattern() ? "pattern" : "channel") + " has at most " + most + " bytes");

@@ -138,7 +138,7 @@ public final class RespDispatcher {
 
     /** Returns true if the command's key is valid and is certain not to need a {@code MOVED} redirect. */
     private boolean isServedHere(Command command) {
-        if (Limits.keyProblem(command.key().bytes()) != null) {
+        if (Limits.validateKey(command.key().bytes()) != null) {
             return false;
         }
         return ClusterCommands.isProxy(node)
@@ -146,7 +146,7 @@ public final class RespDispatcher {
     }
 
     private int shard(Command command) {
-        return Shards.of(command.key().bytes(), node.map().shardGroups().length);
+        return Shards.forKey(command.key().bytes(), node.map().shardGroups().length);
     }
 
     /**
@@ -187,14 +187,14 @@ public final class RespDispatcher {
         if (named.isEmpty() || ClusterCommands.isProxy(node)) {
             return command.get();
         }
-        int slot = Shards.slot(named.get(0));
+        int slot = Shards.hashSlot(named.get(0));
         for (byte[] key : named) {
-            if (Shards.slot(key) != slot) {
+            if (Shards.hashSlot(key) != slot) {
                 return now(Reply.error("CROSSSLOT Keys in request don't hash to the same slot"));
             }
         }
         ShardMap map = node.map();
-        int shardId = Shards.ofSlot(slot, map.shardGroups().length);
+        int shardId = Shards.forSlot(slot, map.shardGroups().length);
         if (map.movingTo()[shardId] != ShardMap.NO_GROUP || here && node.holds(named.get(0))) {
             return command.get(); // While a shard is migrating, it is unknown which group serves it.
         }

@@ -21,7 +21,7 @@ final class RespReader {
      * The maximum total size of one command. Arguments beyond this limit, or larger than the maximum value size, are
      * skipped.
      */
-    static final int COMMAND_MAX_BYTES = 2 * Limits.VALUE_MAX_BYTES;
+    static final int COMMAND_MAX_BYTES = 2 * Limits.MAX_VALUE_BYTES;
 
     /** The memory charged for each argument or value in addition to its length. */
     static final int OVERHEAD_BYTES = 32;
@@ -103,7 +103,7 @@ final class RespReader {
         if (length < 0) {
             throw new RespException("invalid bulk length");
         }
-        if (length > Limits.VALUE_MAX_BYTES || bytes + length + OVERHEAD_BYTES > COMMAND_MAX_BYTES) {
+        if (length > Limits.MAX_VALUE_BYTES || bytes + length + OVERHEAD_BYTES > COMMAND_MAX_BYTES) {
             problem = TOO_LARGE;
         }
         if (problem == null) {

@@ -186,7 +186,7 @@ final class Scans {
 
     private CompletableFuture<Reply> goOn(Search search, Place place) {
         ShardMap map = node.map();
-        int only = Shards.ofPrefix(search.pattern.prefix(), map.shardGroups().length);
+        int only = Shards.forPrefix(search.pattern.prefix(), map.shardGroups().length);
         int shardId = place.shardId();
         while (shardId < map.shardGroups().length
                 && (only >= 0 && only != shardId || !place.shards().get(shardId))) {
@@ -214,7 +214,7 @@ final class Scans {
             return CompletableFuture.completedFuture(page(lastCursor, search.found));
         }
         Place searched = new Place(shardId, from, place.shards());
-        int rows = Limits.PAGE_ROWS_MAX / (1 + search.pattern.length() / PATTERN_BYTES);
+        int rows = Limits.MAX_PAGE_ROWS / (1 + search.pattern.length() / PATTERN_BYTES);
         int limit = Math.min(search.count, rows);
         return node.client(search.caller.channel)
                 .pageAsync(shardId, search.pattern.prefix(), from, limit)

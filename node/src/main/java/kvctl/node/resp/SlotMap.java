@@ -44,9 +44,9 @@ record SlotMap(List<Range> ranges, Map<Integer, Integer> masters) {
         List<Range> ranges = new ArrayList<>();
         int[] owners = map.shardGroups();
         int first = 0;
-        for (int slot = 1; slot <= Shards.SLOTS; slot++) {
-            int owner = owners[Shards.ofSlot(slot - 1, owners.length)];
-            boolean ends = slot == Shards.SLOTS || owners[Shards.ofSlot(slot, owners.length)] != owner;
+        for (int slot = 1; slot <= Shards.SLOT_COUNT; slot++) {
+            int owner = owners[Shards.forSlot(slot - 1, owners.length)];
+            boolean ends = slot == Shards.SLOT_COUNT || owners[Shards.forSlot(slot, owners.length)] != owner;
             if (ends && owner != ShardMap.NO_GROUP && map.group(owner) != null) {
                 ranges.add(new Range(first, slot - 1, owner, leaders.get(owner)));
             }
@@ -95,7 +95,7 @@ record SlotMap(List<Range> ranges, Map<Integer, Integer> masters) {
             others.put(each, master);
         }
         others.remove(master);
-        return new SlotMap(List.of(new Range(0, Shards.SLOTS - 1, ShardMap.NO_GROUP, master)), others);
+        return new SlotMap(List.of(new Range(0, Shards.SLOT_COUNT - 1, ShardMap.NO_GROUP, master)), others);
     }
 
     List<Integer> leaders() {

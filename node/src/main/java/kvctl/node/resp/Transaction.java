@@ -131,8 +131,8 @@ final class Transaction {
         List<byte[]> more = RedisCommand.WATCH.keys(words).stream()
                 .filter(key -> !watched.containsKey(new Key(key)))
                 .toList();
-        if (watched.size() + more.size() > Limits.TXN_STEPS_MAX) {
-            return fail("ERR", "a connection can watch " + Limits.TXN_STEPS_MAX + " keys at most");
+        if (watched.size() + more.size() > Limits.MAX_TXN_STEPS) {
+            return fail("ERR", "a connection can watch " + Limits.MAX_TXN_STEPS + " keys at most");
         }
         Reply refusal = hold(RespReader.bytes(more.toArray(byte[][]::new)));
         if (refusal == null) {

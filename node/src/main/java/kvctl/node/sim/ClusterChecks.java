@@ -237,7 +237,7 @@ final class ClusterChecks {
     static long rows(KvMachine machine, int shardId) {
         long rows = 0;
         byte[] from = new byte[0];
-        while (machine.scan(new Request.Scan(shardId, new byte[0], from, Limits.PAGE_ROWS_MAX))
+        while (machine.scan(new Request.Scan(shardId, new byte[0], from, Limits.MAX_PAGE_ROWS))
                 instanceof Response.Page page) {
             rows += page.rows().size();
             if (!page.more()) {

@@ -72,7 +72,7 @@ record Envelope(int groupId, byte[] bytes, Object what) implements SimNetwork.Pa
      */
     private static boolean isRead(byte[] frame) {
         try {
-            int length = Frames.bodyLength(frame, 0, Limits.FRAME_MAX_BYTES);
+            int length = Frames.readBodyLength(frame, 0, Limits.MAX_FRAME_BYTES);
             return length <= frame.length - Frames.HEADER_BYTES
                     && Frames.read(frame, Frames.HEADER_BYTES, length) != null;
         } catch (ProtocolException e) {

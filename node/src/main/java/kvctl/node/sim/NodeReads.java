@@ -55,7 +55,7 @@ final class NodeReads {
     }
 
     private int shardOf(String key) {
-        return Shards.of(Load.bytes(key), cluster.topology().shards());
+        return Shards.forKey(Load.bytes(key), cluster.topology().shards());
     }
 
     /**

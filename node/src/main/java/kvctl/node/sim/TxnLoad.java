@@ -178,7 +178,7 @@ final class TxnLoad {
      */
     private CompletableFuture<TxnOperation> read(KvClient client, int process, String key) {
         byte[] bytes = Load.bytes(key);
-        int shard = Shards.of(bytes, swarm.shards());
+        int shard = Shards.forKey(bytes, swarm.shards());
         KvMachine newest = cluster.newest(shard);
         long upTo = newest == null ? 0 : newest.version(shard);
         long alive = newest != null
@@ -224,10 +224,10 @@ final class TxnLoad {
         workload.operations().forEach(operation -> keys.addAll(operation.keys()));
         for (String key : keys) {
             // This runs before the final reads, which would make the leaders expire any keys that they had missed.
-            int shard = Shards.of(Load.bytes(key), swarm.shards());
+            int shard = Shards.forKey(Load.bytes(key), swarm.shards());
             long leftMs = cluster.newest(shard).clocks().leftMs(shard, Load.bytes(key));
             RuleViolation.unless(
-                    leftMs > Limits.TTL_MAX_MS, Rule.GONE_AT_ITS_END, "%s never ends: %d ms left", key, leftMs);
+                    leftMs > Limits.MAX_TTL_MS, Rule.GONE_AT_ITS_END, "%s never ends: %d ms left", key, leftMs);
         }
         List<CompletableFuture<TxnOperation>> reads =
                 keys.stream().map(key -> read(clients.get(0), ++processes, key)).toList();

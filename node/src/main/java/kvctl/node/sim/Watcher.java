@@ -66,7 +66,8 @@ final class Watcher {
         this.scope = scope;
         this.watched = Load.bytes(watched);
         int all = cluster.map().shardGroups().length;
-        this.shards = watched.isEmpty() ? IntStream.range(0, all).toArray() : new int[] {Shards.of(this.watched, all)};
+        this.shards =
+                watched.isEmpty() ? IntStream.range(0, all).toArray() : new int[] {Shards.forKey(this.watched, all)};
         IntStream.range(0, all).forEach(shard -> told.add(new TreeMap<>()));
     }
 
@@ -189,7 +190,7 @@ final class Watcher {
     // --- recorded events ---
 
     int shardOf(byte[] key) {
-        return Shards.of(key, told.size());
+        return Shards.forKey(key, told.size());
     }
 
     boolean covers(KeyEvent.Kind kind, byte[] key) {

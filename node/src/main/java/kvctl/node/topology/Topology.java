@@ -276,15 +276,15 @@ public record Topology(
             if (Files.size(file) > MAX_FILE_BYTES) {
                 throw TopologyException.of(file + " is larger than 1 MiB, so it can't be a topology.");
             }
-            Topology read = parse(file.getFileName().toString(), TextDecoder.read(file));
+            Topology read = parse(file.getFileName().toString(), TextDecoder.readFile(file));
             return read.with(read.service.beside(file.toAbsolutePath().getParent()));
-        } catch (TextDecoder.Unreadable e) {
+        } catch (TextDecoder.UnreadableTextException e) {
             throw new TopologyException(List.of(new TopologyException.Problem(
                     file.getFileName().toString(), e.line(), e.column(), e.getMessage() + ".", "")));
         } catch (NoSuchFileException e) {
             throw TopologyException.of("There is no file " + file + ".");
         } catch (IOException e) {
-            throw TopologyException.of("Can't read " + file + ": " + FileError.why(e) + ".");
+            throw TopologyException.of("Can't read " + file + ": " + FileError.reason(e) + ".");
         }
     }
 

@@ -263,9 +263,9 @@ final class TopologyReader {
         for (int i = 0; i < Math.min(lastLine, lines.length); i++) {
             String bare = QUOTED.matcher(withoutComment(plain(lines[i])))
                     .replaceAll(text -> "x".repeat(text.group().length()));
-            int odd = Confusables.indexIn(bare);
+            int odd = Confusables.indexOfConfusable(bare);
             if (odd >= 0) {
-                String advice = Confusables.advice(bare.charAt(odd)) + ".";
+                String advice = Confusables.formatAdvice(bare.charAt(odd)) + ".";
                 problems.add(new Problem(fileName, i + 1, odd + 1, advice, lines[i]));
                 return true;
             }
@@ -531,7 +531,7 @@ final class TopologyReader {
     private void problem(Place at, String message) {
         String source = at.line() >= 1 && at.line() <= lines.length ? lines[at.line() - 1] : "";
         // All YAML syntax and valid names are ASCII, so other characters are a likely cause.
-        String odd = Confusables.firstIn(withoutComment(source));
+        String odd = Confusables.describeFirstNonAscii(withoutComment(source));
         String why = odd == null ? message : message + " The line has " + odd + " in it.";
         problems.add(new Problem(fileName, Math.max(1, at.line()), Math.max(1, at.column()), why, source));
     }

@@ -16,7 +16,7 @@ final class TokensTest {
     void theFirstTokenIsShownAndAllAreAccepted() {
         String admin = "\n new admin \r\n\nold admin\r\n";
         Access access = Access.of(admin, "new data\nold data");
-        assertThat(access.ofPeers()).isEqualTo(Tokens.first(admin)).isEqualTo("new admin");
+        assertThat(access.ofPeers()).isEqualTo(Tokens.parseFirst(admin)).isEqualTo("new admin");
         assertThat(access.ofData()).isEqualTo("new data");
         assertThat(access.roleOf("new admin")).isEqualTo(Access.Role.ADMIN);
         assertThat(access.roleOf("old admin")).isEqualTo(Access.Role.ADMIN);
@@ -28,12 +28,12 @@ final class TokensTest {
     void aCommentIsNoToken() {
         String admin = "# since May\nnew\n#old\n";
         Access access = Access.of(admin, "# since May\ndata\n");
-        assertThat(access.ofPeers()).isEqualTo(Tokens.first(admin)).isEqualTo("new");
+        assertThat(access.ofPeers()).isEqualTo(Tokens.parseFirst(admin)).isEqualTo("new");
         assertThat(access.roleOf("# since May")).isEqualTo(Access.Role.NOBODY);
         assertThat(access.roleOf("#old")).isEqualTo(Access.Role.NOBODY);
         assertThat(Access.of("#alone\n", "").ofPeers())
                 .as("the only line")
-                .isEqualTo(Tokens.first("#alone\n"))
+                .isEqualTo(Tokens.parseFirst("#alone\n"))
                 .isEqualTo("#alone");
     }
 

@@ -93,7 +93,7 @@ class UpgradePolicyTest {
 
     private static byte[] keyIn(int shardId) {
         byte[] key = {0};
-        while (Shards.of(key, 2) != shardId) {
+        while (Shards.forKey(key, 2) != shardId) {
             key[0]++;
         }
         return key;

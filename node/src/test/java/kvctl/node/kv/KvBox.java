@@ -101,7 +101,7 @@ final class KvBox {
     }
 
     static byte[] command(Request.Write write) {
-        return KvMachine.command(write, Shards.of(write.key(), SHARDS));
+        return KvMachine.command(write, Shards.forKey(write.key(), SHARDS));
     }
 
     List<Entry> entriesOf(List<byte[]> commands) {
@@ -175,7 +175,7 @@ final class KvBox {
     }
 
     static int shardOf(String key) {
-        return Shards.of(bytes(key), SHARDS);
+        return Shards.forKey(bytes(key), SHARDS);
     }
 
     static byte[] bytes(String text) {

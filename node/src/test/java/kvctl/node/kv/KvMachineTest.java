@@ -206,7 +206,7 @@ class KvMachineTest {
 
     @Test
     void E3_writeFarAheadClosesTheOldestOnesInsteadOfForgettingSilently() {
-        int window = Limits.SESSION_WINDOW;
+        int window = Limits.MAX_SESSION_IN_FLIGHT;
         for (int seq = 1; seq <= window; seq++) {
             box.apply(append(tag(1, seq), "a", "."));
         }
@@ -304,7 +304,7 @@ class KvMachineTest {
 
     @Test
     void E10_definiteRefusalStaysTrueForEveryCopyOfTheWrite() {
-        box.apply(new Request.Put(tag(1, 1), bytes("a"), new byte[Limits.VALUE_MAX_BYTES]));
+        box.apply(new Request.Put(tag(1, 1), bytes("a"), new byte[Limits.MAX_VALUE_BYTES]));
         Response refused = box.applyOne(append(tag(1, 2), "a", "x"));
         assertThat(refused)
                 .isEqualTo(new Response.Refused(Response.Code.BAD_REQUEST, "Value is 4.1 MiB; limit is 4 MiB.", 0));
@@ -461,23 +461,23 @@ class KvMachineTest {
     @Test
     void scanPagesAreBoundedInRowsAndBytes() {
         for (int i = 0; i < 6; i++) {
-            box.apply(new Request.Put(tag(1, 1 + i), bytes("{a}" + i), new byte[Limits.PAGE_BYTES / 2]));
+            box.apply(new Request.Put(tag(1, 1 + i), bytes("{a}" + i), new byte[Limits.TARGET_PAGE_BYTES / 2]));
         }
         Response.Page page = scan(shardOf("{a}"), "{a}", "", 100);
         assertThat(page.rows()).hasSize(2);
         assertThat(page.more()).isTrue();
 
-        Request.Write[] many = new Request.Write[Limits.PAGE_ROWS_MAX + 1];
+        Request.Write[] many = new Request.Write[Limits.MAX_PAGE_ROWS + 1];
         Arrays.setAll(many, i -> put(tag(2, 1 + i), "{b}" + i, "x"));
         box.apply(many);
         Response.Page rows = scan(shardOf("{b}"), "{b}", "", Integer.MAX_VALUE);
-        assertThat(rows.rows()).hasSize(Limits.PAGE_ROWS_MAX);
+        assertThat(rows.rows()).hasSize(Limits.MAX_PAGE_ROWS);
         assertThat(rows.more()).isTrue();
     }
 
     @Test
     void aCountIsOfTheRowsThatAScanFinds() {
-        Request.Write[] many = new Request.Write[Limits.PAGE_ROWS_MAX + 1];
+        Request.Write[] many = new Request.Write[Limits.MAX_PAGE_ROWS + 1];
         Arrays.setAll(many, i -> put(tag(1, 1 + i), "{a}%05d".formatted(i), "x"));
         box.apply(many);
         box.apply(put(tag(2, 1), "{b}", "of another shard"));
@@ -485,7 +485,7 @@ class KvMachineTest {
         assertThat(count(shard, "", "").rows()).isEqualTo(many.length);
         assertThat(count(shard, "", "").next()).as("it is known at once").isEmpty();
         Response.Counted piece = count(shard, "{a}", "");
-        assertThat(piece.rows()).isEqualTo(Limits.PAGE_ROWS_MAX);
+        assertThat(piece.rows()).isEqualTo(Limits.MAX_PAGE_ROWS);
         assertThat(piece.next()).isEqualTo(bytes("{a}01000"));
         assertThat(count(shard, "{a}", "{a}01000").rows()).isEqualTo(1);
         assertThat(count(shard, "{a}", "{a}01000").next()).isEmpty();
@@ -494,7 +494,9 @@ class KvMachineTest {
                     .as("%s from %s", part[0], part[1])
                     .isEqualTo(scan(shard, part[0], part[1], 1_000).rows().size());
         }
-        box.apply(new Request.Put(tag(2, 2), bytes("{b}1"), new byte[Limits.PAGE_BYTES]), put(tag(2, 3), "{b}2", "x"));
+        box.apply(
+                new Request.Put(tag(2, 2), bytes("{b}1"), new byte[Limits.TARGET_PAGE_BYTES]),
+                put(tag(2, 3), "{b}2", "x"));
         assertThat(count(shardOf("{b}"), "{b}", "").next())
                 .as("pieces have few bytes")
                 .isEqualTo(bytes("{b}2"));

@@ -244,7 +244,7 @@ class MoveModelTest {
 
     private void assertSameAsNeverMoved(MoveGroup owner) {
         assertThat(rows(owner.leader, "kv")).as(as).isEqualTo(rows(never, "kv"));
-        Request.Scan all = new Request.Scan(MOVED, new byte[0], new byte[0], Limits.PAGE_ROWS_MAX);
+        Request.Scan all = new Request.Scan(MOVED, new byte[0], new byte[0], Limits.MAX_PAGE_ROWS);
         Response.Page page = (Response.Page) owner.leader.machine().scan(all);
         Response.Page expected = (Response.Page) never.machine().scan(all);
         assertThat(page.rows()).as(as).usingRecursiveComparison().isEqualTo(expected.rows());

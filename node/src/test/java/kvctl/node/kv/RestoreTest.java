@@ -108,15 +108,15 @@ class RestoreTest {
                 row("{a}", "too new", 51),
                 row("{a}", "without a version", 0),
                 row("", "without a key", 1),
-                row("{a}", "x".repeat(Limits.VALUE_MAX_BYTES + 1), 1))) {
+                row("{a}", "x".repeat(Limits.MAX_VALUE_BYTES + 1), 1))) {
             assertThatThrownBy(() -> restore(tag(1, 1), 50, wrong))
                     .isInstanceOf(IllegalArgumentException.class)
                     .hasMessageStartingWith("Shard " + SHARD + " can't be restored: ");
         }
         Response.Row large = row("{a}1", "x".repeat(3 << 20), 1);
         assertThatThrownBy(() -> restore(tag(1, 1), 50, large, large)).hasMessageContaining("the limit is");
-        assertThat(restore(tag(1, 1), 50, row("{a}1", "x".repeat(Limits.VALUE_MAX_BYTES), 1)))
-                .hasSizeGreaterThan(Limits.VALUE_MAX_BYTES);
+        assertThat(restore(tag(1, 1), 50, row("{a}1", "x".repeat(Limits.MAX_VALUE_BYTES), 1)))
+                .hasSizeGreaterThan(Limits.MAX_VALUE_BYTES);
     }
 
     @Test

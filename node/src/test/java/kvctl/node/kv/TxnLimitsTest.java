@@ -115,10 +115,10 @@ class TxnLimitsTest {
         Txn.Write first = Txn.Write.put(bytes("{a}first"), KEY);
         assertThat(((Response.Refused) txn(first, Txn.Write.incr(KEY, 1))).message())
                 .isEqualTo(Txn.OVERFLOW);
-        assertThat(((Response.Refused) txn(first, Txn.Write.append(KEY, new byte[Limits.VALUE_MAX_BYTES]))).message())
+        assertThat(((Response.Refused) txn(first, Txn.Write.append(KEY, new byte[Limits.MAX_VALUE_BYTES]))).message())
                 .contains("limit is 4 MiB");
 
-        txn(Txn.Write.put(KEY, new byte[Limits.VALUE_MAX_BYTES - 10]));
+        txn(Txn.Write.put(KEY, new byte[Limits.MAX_VALUE_BYTES - 10]));
         Txn.Write more = Txn.Write.append(KEY, bytes("x"));
         assertThat(((Response.Refused) txn(first, more, more, more)).message()).contains("12 MiB of values at most");
         assertThat(box.text("{a}first")).isNull();

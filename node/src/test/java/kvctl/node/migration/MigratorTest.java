@@ -90,7 +90,7 @@ class MigratorTest {
         int[] written = new int[1];
         for (int i = 1; i <= TURNS; i++) {
             Request.Put put = new Request.Put(new Request.Tag(1, 9, i, i), new byte[] {(byte) i}, new byte[10]);
-            turn.propose(GROUP, KvMachine.command(put, Shards.of(put.key(), SHARDS)), new CompletionCallback() {
+            turn.propose(GROUP, KvMachine.command(put, Shards.forKey(put.key(), SHARDS)), new CompletionCallback() {
                 @Override
                 public void onSuccess(long index, Object reply) {
                     written[0]++;

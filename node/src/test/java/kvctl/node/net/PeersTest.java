@@ -97,7 +97,7 @@ class PeersTest {
     private static byte[] readBytes(DataInputStream in) throws Exception {
         byte[] header = new byte[Frames.HEADER_BYTES];
         in.readFully(header);
-        byte[] whole = new byte[Frames.HEADER_BYTES + Frames.bodyLength(header, 0, Limits.FRAME_MAX_BYTES)];
+        byte[] whole = new byte[Frames.HEADER_BYTES + Frames.readBodyLength(header, 0, Limits.MAX_FRAME_BYTES)];
         System.arraycopy(header, 0, whole, 0, header.length);
         in.readFully(whole, header.length, whole.length - header.length);
         return whole;
@@ -182,7 +182,7 @@ class PeersTest {
             damaged[bit / 8] ^= (byte) (1 << bit % 8);
             FrameDecoder decoder = new FrameDecoder(1000);
             EmbeddedChannel receiver = new EmbeddedChannel(new FrameEncoder(), decoder);
-            decoder.helloDone();
+            decoder.completeHandshake();
             receiver.writeInbound(Unpooled.wrappedBuffer(damaged));
             assertThat(receiver.isOpen()).as("bit %d", bit).isFalse();
             assertThat(receiver.<Frame>readInbound()).isNull();

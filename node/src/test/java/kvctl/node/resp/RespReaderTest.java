@@ -73,7 +73,7 @@ final class RespReaderTest {
 
     @Test
     void A1_tooLargeValueIsPassedOverAndTheNextCommandIsRead() throws RespException {
-        int size = Limits.VALUE_MAX_BYTES + 1;
+        int size = Limits.MAX_VALUE_BYTES + 1;
         String bytes =
                 "*4\r\n$4\r\nMSET\r\n$1\r\na\r\n$" + size + "\r\n" + "x".repeat(size) + "\r\n$1\r\nb\r\nPING\r\n";
         assertThat(read(bytes, 100_000)).containsExactly("problem", "PING");

@@ -24,7 +24,7 @@ class ForgottenCommitsTest {
     private static String keyOfTheLaterGroup(KvCluster cluster) {
         return IntStream.range(0, 100)
                 .mapToObj(i -> "key" + i)
-                .filter(each -> cluster.map().shardGroups()[Shards.of(Load.bytes(each), 2)] == GROUP)
+                .filter(each -> cluster.map().shardGroups()[Shards.forKey(Load.bytes(each), 2)] == GROUP)
                 .findFirst()
                 .orElseThrow();
     }

@@ -80,7 +80,7 @@ class KeysThatEndTest {
         start(1);
         txn(Txn.Write.put(LOCK, bytes("ann"), 500));
         cluster.runFor(600);
-        int shardId = Shards.of(LOCK, SHARDS);
+        int shardId = Shards.forKey(LOCK, SHARDS);
         assertThat(cluster.server(cluster.leader(1)).core().machine(1).keys(shardId))
                 .isZero();
         long index = await(client.getAsync(LOCK)).index();
@@ -108,7 +108,7 @@ class KeysThatEndTest {
         }
         await(client.putAsync(bytes("{a}last"), LOCK));
         goneAtMs(bytes("{a}999"));
-        Result page = await(client.pageAsync(Shards.of(bytes("{a}"), SHARDS), bytes("{a}"), new byte[0], 10));
+        Result page = await(client.pageAsync(Shards.forKey(bytes("{a}"), SHARDS), bytes("{a}"), new byte[0], 10));
         assertThat(((Response.Page) page.response()).rows()).hasSize(1);
     }
 
@@ -215,7 +215,7 @@ class KeysThatEndTest {
     private static List<byte[]> onePerShard() {
         List<byte[]> keys = new ArrayList<>();
         for (int i = 0; keys.size() < SHARDS; i++) {
-            if (Shards.of(bytes("k" + i), SHARDS) == keys.size()) {
+            if (Shards.forKey(bytes("k" + i), SHARDS) == keys.size()) {
                 keys.add(bytes("k" + i));
             }
         }

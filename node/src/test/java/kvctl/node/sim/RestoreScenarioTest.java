@@ -71,7 +71,7 @@ class RestoreScenarioTest {
         List<Response.Row> rows = new ArrayList<>();
         for (int i = 0; i < KEYS; i++) {
             byte[] key = ("k" + i).getBytes(UTF_8);
-            if (Shards.of(key, SHARDS) == shard) {
+            if (Shards.forKey(key, SHARDS) == shard) {
                 rows.add(new Response.Row(key, ("v" + i).getBytes(UTF_8), i + 1));
             }
         }

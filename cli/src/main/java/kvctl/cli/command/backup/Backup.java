@@ -120,12 +120,13 @@ public final class Backup implements Callable<Integer> {
             save(out);
             bytes = out.bytes();
         } catch (IOException e) {
-            throw new UserException(ExitCode.OUTPUT, "Cannot write " + file + ": " + FileError.why(e) + ".", null, e);
+            throw new UserException(
+                    ExitCode.OUTPUT, "Cannot write " + file + ": " + FileError.reason(e) + ".", null, e);
         }
         long ms = (System.nanoTime() - startNs) / 1_000_000;
         tellNodes(view);
         if (piped) {
-            shell.note(savedKeys + " keys saved, " + SizeText.of(bytes) + " in " + Durations.text(ms));
+            shell.note(savedKeys + " keys saved, " + SizeText.format(bytes) + " in " + Durations.format(ms));
             return 0;
         }
         try (Rows rows = shell.done(
@@ -215,7 +216,7 @@ public final class Backup implements Callable<Integer> {
     private void save(BackupWriter out) throws IOException {
         int shards = connection.freshMap().shardGroups().length;
         String cluster = connection.map().clusterId();
-        out.write(new BackupBlock.Head(cluster, Build.THIS.number(), System.currentTimeMillis(), shards));
+        out.write(new BackupBlock.Head(cluster, Build.CURRENT.version(), System.currentTimeMillis(), shards));
         for (int shard = 0; shard < shards; shard++) {
             savedKeys += save(shard, out);
         }

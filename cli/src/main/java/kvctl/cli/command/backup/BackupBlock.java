@@ -95,7 +95,7 @@ sealed interface BackupBlock {
         int kind = in.u8();
         BackupBlock part = switch (kind) {
             case 1 -> readHead(in);
-            case 2 -> new Shard(in.varint(Limits.SHARDS_MAX - 1), in.varint());
+            case 2 -> new Shard(in.varint(Limits.MAX_SHARDS - 1), in.varint());
             case 3, 5 -> readRows(in, kind == 5);
             case 4 -> new End();
             default -> throw new ProtocolException("it has parts of the kind " + kind);
@@ -109,7 +109,7 @@ sealed interface BackupBlock {
         if (format != FORMAT) {
             throw new ProtocolException("its format is " + format);
         }
-        return new Head(in.string(), in.string(), in.varint(), in.varint(Limits.SHARDS_MAX));
+        return new Head(in.string(), in.string(), in.varint(), in.varint(Limits.MAX_SHARDS));
     }
 
     private static Rows readRows(BytesReader in, boolean hasEnds) throws ProtocolException {

@@ -66,7 +66,7 @@ final class BackupReader implements Closeable {
             BytesReader numbers = new BytesReader(header);
             int length = numbers.u32();
             int crc = numbers.u32();
-            if (length < 1 || length > Limits.FRAME_MAX_BYTES) {
+            if (length < 1 || length > Limits.MAX_FRAME_BYTES) {
                 throw damaged();
             }
             byte[] body = in.readNBytes(length);

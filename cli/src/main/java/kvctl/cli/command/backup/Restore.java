@@ -153,7 +153,7 @@ public final class Restore implements Callable<Integer> {
             Files.deleteIfExists(copy);
             throw new UserException(
                     ExitCode.CONFIG,
-                    "Cannot copy " + (isInput ? "standard input" : file) + " to " + copy + ": " + FileError.why(e)
+                    "Cannot copy " + (isInput ? "standard input" : file) + " to " + copy + ": " + FileError.reason(e)
                             + ".",
                     "kvctl restore FILE reads the file without a copy",
                     e);
@@ -196,7 +196,7 @@ public final class Restore implements Callable<Integer> {
     }
 
     private void put(Response.Row row) {
-        int shard = Shards.of(row.key(), shards);
+        int shard = Shards.forKey(row.key(), shards);
         int bytes = row.key().length + row.value().length;
         Batch batch = waiting.computeIfAbsent(shard, none -> new Batch());
         if (batch.bytes > 0 && batch.bytes + bytes > BATCH_BYTES) {

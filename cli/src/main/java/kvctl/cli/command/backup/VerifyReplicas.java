@@ -109,7 +109,7 @@ public final class VerifyReplicas implements Callable<Integer> {
                             + " makes it copy everything from the others");
         }
         shell.note("All replicas are equal: " + keys + " keys, compared in "
-                + Durations.text((System.nanoTime() - startNs) / 1_000_000) + ".");
+                + Durations.format((System.nanoTime() - startNs) / 1_000_000) + ".");
         return 0;
     }
 

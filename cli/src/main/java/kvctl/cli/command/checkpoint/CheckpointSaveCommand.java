@@ -121,7 +121,7 @@ final class CheckpointSaveCommand implements Callable<Integer> {
             rows.row(name, Instant.ofEpochMilli(manifest.savedMs()).toString(), manifest.bytes(), stoodMs, tookMs);
         }
         if (!running.isEmpty()) {
-            shell.note("Clients waited " + Durations.text(stoodMs) + ". kvctl checkpoint restore " + name
+            shell.note("Clients waited " + Durations.format(stoodMs) + ". kvctl checkpoint restore " + name
                     + " returns to this state.");
         }
         return 0;

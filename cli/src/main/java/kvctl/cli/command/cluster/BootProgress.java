@@ -63,6 +63,6 @@ public final class BootProgress implements Boot.Progress {
     }
 
     private String line(String who, String step) {
-        return String.format("%-10s %-40s %s", who, step, Durations.text(elapsedMs()));
+        return String.format("%-10s %-40s %s", who, step, Durations.format(elapsedMs()));
     }
 }

@@ -62,7 +62,7 @@ import picocli.CommandLine.Option;
             "    kvctl cluster certs -f topology.yaml --new-tokens add"
         })
 final class CertsCommand implements Callable<Integer> {
-    private static final String AUTHORITY = Certificates.CA;
+    private static final String AUTHORITY = Certificates.CA_NAME;
     private static final List<String> TOKENS = List.of(Access.ADMIN_FILE, Access.DATA_FILE);
     private static final int USUAL_DAYS = 365;
     private static final int MOST_DAYS = 1_000_000;
@@ -142,7 +142,7 @@ final class CertsCommand implements Callable<Integer> {
             } else if (days != null || !isStep) {
                 checkAuthorityLasts(certificates, 0);
                 ClusterDir.createDirectories(folder);
-                made.addAll(days == null ? certificates.make(hosts) : certificates.renew(hosts));
+                made.addAll(days == null ? certificates.createMissing(hosts) : certificates.renew(hosts));
             }
             // Renewing certificates must not create tokens: adding a data token where there was none would lock clients
             // out.
@@ -154,8 +154,8 @@ final class CertsCommand implements Callable<Integer> {
                     made.add(name);
                 }
             }
-            show(made, hosts, certificates.authorityEnds());
-        } catch (Certificates.NoKey e) {
+            show(made, hosts, certificates.authorityExpiryTimesMs());
+        } catch (Certificates.MissingCaKeyException e) {
             throw new UserException(
                     ExitCode.CONFIG,
                     "The authority's key is not here: " + e.getMessage() + ".",
@@ -163,7 +163,7 @@ final class CertsCommand implements Callable<Integer> {
                     e);
         } catch (IOException e) {
             throw new UserException(
-                    ExitCode.CONFIG, "Can't write to " + folder + ": " + FileError.why(e) + ".", null, e);
+                    ExitCode.CONFIG, "Can't write to " + folder + ": " + FileError.reason(e) + ".", null, e);
         }
         if (isStep) {
             tellNextStep(
@@ -238,7 +238,7 @@ final class CertsCommand implements Callable<Integer> {
      * @param index the position of that CA in {@code ca.pem}
      */
     private void checkAuthorityLasts(Certificates certificates, int index) throws IOException {
-        List<Long> ends = certificates.authorityEnds();
+        List<Long> ends = certificates.authorityExpiryTimesMs();
         if (days != null && !ends.isEmpty()) {
             long leftDays = TimeUnit.MILLISECONDS.toDays(ends.get(index) - System.currentTimeMillis());
             if (days > leftDays) {
@@ -260,22 +260,22 @@ final class CertsCommand implements Callable<Integer> {
      */
     private List<String> changeAuthority(Step step, Certificates certificates, Map<String, List<String>> hosts)
             throws IOException {
-        int count = certificates.authorityEnds().size();
+        int count = certificates.authorityExpiryTimesMs().size();
         if (count == 0) {
             throw nothingToChange(AUTHORITY + ".pem");
         }
-        if (!isDue("--new-authority", step, certificates.hasNextAuthority(), count)) {
+        if (!isDue("--new-authority", step, certificates.hasPendingAuthority(), count)) {
             return List.of();
         }
         List<String> made = new ArrayList<>(List.of(AUTHORITY));
         if (step == Step.ADD) {
-            certificates.addAuthority();
+            certificates.addPendingAuthority();
         } else if (step == Step.SWITCH) {
             checkAuthorityLasts(certificates, count - 1);
-            certificates.switchAuthority(hosts);
+            certificates.activatePendingAuthority(hosts);
             made.addAll(hosts.keySet());
         } else {
-            List<String> left = certificates.ofOlderAuthorities();
+            List<String> left = certificates.listSignedByOldAuthorities();
             if (!left.isEmpty()) {
                 throw new UserException(
                         ExitCode.CONFLICT,
@@ -283,7 +283,7 @@ final class CertsCommand implements Callable<Integer> {
                         "add such nodes to " + file
                                 + " and renew with --days 365, or delete their files if they are gone");
             }
-            certificates.dropOlderAuthorities();
+            certificates.removeOldAuthorities();
         }
         return made;
     }
@@ -296,13 +296,13 @@ final class CertsCommand implements Callable<Integer> {
     private boolean changeToken(Step step, String name) throws IOException {
         Path tokens = tokensFolder.resolve(name);
         Path note = tokensFolder.resolve("." + name + ".next");
-        List<String> old = Files.exists(tokens) ? Tokens.all(TextDecoder.read(tokens)) : List.of();
+        List<String> old = Files.exists(tokens) ? Tokens.parseAll(TextDecoder.readFile(tokens)) : List.of();
         if (old.isEmpty() && name.equals(Access.DATA_FILE)) {
             return false; // Data access needs no token at present, and adding one would lock clients out.
         } else if (old.isEmpty()) {
             throw nothingToChange(name);
         }
-        String added = Files.exists(note) ? Tokens.first(Files.readString(note)) : "";
+        String added = Files.exists(note) ? Tokens.parseFirst(Files.readString(note)) : "";
         checkCanChange(step, name, old, added);
         boolean hasNext = !added.isEmpty() && !added.equals(old.get(0));
         if (!isDue("--new-tokens", step, hasNext, old.size())) {
@@ -332,7 +332,7 @@ final class CertsCommand implements Callable<Integer> {
                     "Which token in " + name + " is the new one is not known: it was not added in this folder.",
                     "move and delete its lines by hand, or begin again with " + again("--new-tokens", Step.ADD));
         }
-        if (Tokens.isCommentAmongOthers(old.get(0))) {
+        if (Tokens.looksLikeComment(old.get(0))) {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "The token in " + name + " begins with #, so it would be a comment beside a second one.",

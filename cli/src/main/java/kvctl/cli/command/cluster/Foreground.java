@@ -111,7 +111,7 @@ final class Foreground {
             List<String> killed = fleet.stop(alive, DownCommand.STOP_MS);
             String how = killed.isEmpty() ? "" : " (" + String.join(", ", killed) + " had to be killed)";
             long tookMs = (System.nanoTime() - startNs) / 1_000_000;
-            shell.note("Stopped in " + Durations.text(tookMs) + how + ". Data is kept in "
+            shell.note("Stopped in " + Durations.format(tookMs) + how + ". Data is kept in "
                     + plan.dir().root() + ".");
             shell.note("kvctl cluster up " + plan.dir().name() + " starts it again.");
         }

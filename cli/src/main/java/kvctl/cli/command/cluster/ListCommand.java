@@ -69,7 +69,7 @@ final class ListCommand implements Callable<Integer> {
                     Instant.ofEpochMilli(endpoints.startedMs()).toString(),
                     dir.root().toString());
         } catch (UncheckedIOException e) {
-            shell.console().note(FileError.sentence(e.getCause()));
+            shell.console().note(FileError.describe(e.getCause()));
         }
     }
 }

@@ -149,7 +149,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
             if (!wantedNodes.contains(node)) {
                 commands.add(words(
                         List.of("node", "remove", node),
-                        wantedNodes.size() < QuorumHealth.FEWEST_THAT_SPARE_ONE ? List.of("--yes") : List.of()));
+                        wantedNodes.size() < QuorumHealth.MIN_FAULT_TOLERANT_SIZE ? List.of("--yes") : List.of()));
             }
         }
         return commands;
@@ -181,8 +181,9 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
             commands.add(words(List.of("replica", "add", group), come, List.of("--wait")));
         }
         if (!go.isEmpty()) {
-            List<String> yes =
-                    after.size() < QuorumHealth.FEWEST_THAT_SPARE_ONE ? List.of("--yes", "--wait") : List.of("--wait");
+            List<String> yes = after.size() < QuorumHealth.MIN_FAULT_TOLERANT_SIZE
+                    ? List.of("--yes", "--wait")
+                    : List.of("--wait");
             commands.add(words(List.of("replica", "remove", group), go, yes));
         }
     }

@@ -351,7 +351,7 @@ final class UpCommand implements Callable<Integer> {
                     dir.name(),
                     Words.count(topology.present().size(), "node"),
                     topology.program() == null ? shards : "",
-                    Durations.text(readyMs)));
+                    Durations.format(readyMs)));
         }
         try (Rows rows = shell.rows("cluster-up", Column.text("node"), Column.text("addr"), Column.number("pid"))) {
             for (Topology.Node node : topology.present()) {

@@ -109,15 +109,15 @@ public final class Get implements Callable<Integer> {
         boolean isEscaped = false;
         for (byte[] slice : LargeText.slices(found.value())) {
             shell.console().print(shown);
-            shown = Bytes.shown(slice, true);
-            isEscaped = isEscaped || !shown.equals(Bytes.utf8OrNull(slice));
+            shown = Bytes.toPrintable(slice, true);
+            isEscaped = isEscaped || !shown.equals(Bytes.decodeUtf8OrNull(slice));
         }
         shell.console().line(shown.endsWith("\n") ? shown.substring(0, shown.length() - 1) : shown);
         if (isEscaped) {
             shell.note("unprintable bytes are shown as \\xHH; -o raw prints them as they are");
         }
         if (found.ttlMs() != 0) {
-            shell.note("ends in " + Durations.text(found.ttlMs()));
+            shell.note("ends in " + Durations.format(found.ttlMs()));
         }
     }
 

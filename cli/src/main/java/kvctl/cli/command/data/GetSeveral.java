@@ -26,7 +26,7 @@ final class GetSeveral {
      * chosen so that the responses in flight, at most eight values of the maximum size, fit into the heap of a
      * short-lived command.
      */
-    private static final int ANSWER_BYTES = Limits.VALUE_MAX_BYTES / 4;
+    private static final int ANSWER_BYTES = Limits.MAX_VALUE_BYTES / 4;
 
     private final Shell shell;
     private final Connection connection;

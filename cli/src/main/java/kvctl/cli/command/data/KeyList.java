@@ -102,7 +102,7 @@ public final class KeyList implements Callable<Integer> {
                             + Keys.word(row.key()) + " --keys-only");
                     return count;
                 } else if (isShown) {
-                    console.line(Bytes.shown(row.key(), false));
+                    console.line(Bytes.toPrintable(row.key(), false));
                 } else if (has(row.key(), end)) {
                     unfit++;
                 } else {

@@ -52,7 +52,7 @@ public final class Send implements Callable<Integer> {
                 : node;
         int nodeId = NodeSelector.named(map, name).nodeId();
         String reply = shell.connection().ask(client -> Programs.send(client, nodeId, body));
-        shell.console().line(shell.console().outIsTty() ? Bytes.shown(Bytes.of(reply), false) : reply);
+        shell.console().line(shell.console().outIsTty() ? Bytes.toPrintable(Bytes.of(reply), false) : reply);
         return 0;
     }
 }

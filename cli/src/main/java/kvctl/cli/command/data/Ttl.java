@@ -75,7 +75,7 @@ public final class Ttl implements Callable<Integer> {
         Format format = shell.settings().format();
         if (format == Format.AUTO || format == Format.RAW) {
             boolean isForPerson = format == Format.AUTO && shell.console().outIsTty();
-            shell.console().line(ms == 0 ? "none" : isForPerson ? Durations.text(ms) : "" + (ms + 999) / 1000);
+            shell.console().line(ms == 0 ? "none" : isForPerson ? Durations.format(ms) : "" + (ms + 999) / 1000);
             shell.console().flush();
             return;
         }

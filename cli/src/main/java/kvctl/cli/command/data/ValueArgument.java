@@ -66,7 +66,7 @@ final class ValueArgument {
     }
 
     private static void checkSize(long bytes) {
-        String problem = Limits.valueProblem(bytes);
+        String problem = Limits.validateValueSize(bytes);
         if (problem != null) {
             throw UserException.usage(problem, null);
         }
@@ -83,7 +83,7 @@ final class ValueArgument {
         } catch (NoSuchFileException e) {
             throw UserException.usage("There is no file " + file + ".", null);
         } catch (IOException e) {
-            throw UserException.usage("Cannot read " + file + ": " + FileError.why(e) + ".", null);
+            throw UserException.usage("Cannot read " + file + ": " + FileError.reason(e) + ".", null);
         }
     }
 
@@ -95,12 +95,12 @@ final class ValueArgument {
         }
         try {
             InputStream in = shell.console().in();
-            byte[] value = in.readNBytes(Limits.VALUE_MAX_BYTES + 1);
-            if (value.length > Limits.VALUE_MAX_BYTES) {
+            byte[] value = in.readNBytes(Limits.MAX_VALUE_BYTES + 1);
+            if (value.length > Limits.MAX_VALUE_BYTES) {
                 // The error cannot give the total size: a pipe has no length and may never end.
                 throw UserException.usage(
-                        "Standard input is larger than the limit for a value, " + SizeText.of(Limits.VALUE_MAX_BYTES)
-                                + ".",
+                        "Standard input is larger than the limit for a value, "
+                                + SizeText.format(Limits.MAX_VALUE_BYTES) + ".",
                         null);
             }
             return value;

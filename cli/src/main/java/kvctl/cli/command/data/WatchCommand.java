@@ -225,8 +225,8 @@ public final class WatchCommand implements Callable<Integer> {
         Console console = shell.console();
         String head = "version " + event.version() + "  ";
         String kind = "%-6s  ".formatted(event.kind().word());
-        String rest = Bytes.shown(event.key(), false)
-                + (value == null ? "" : "  " + Bytes.shown(LargeText.firstSlice(value), false));
+        String rest = Bytes.toPrintable(event.key(), false)
+                + (value == null ? "" : "  " + Bytes.toPrintable(LargeText.firstSlice(value), false));
         int room = Math.max(console.columns() / 2, console.columns() - head.length() - kind.length());
         console.line(console.paint(Color.DIM, head)
                 + console.paint(value == null ? Color.YELLOW : Color.GREEN, kind)

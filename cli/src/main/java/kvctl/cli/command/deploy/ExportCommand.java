@@ -133,7 +133,7 @@ public final class ExportCommand implements Callable<Integer> {
             }
         } catch (IOException e) {
             throw new UserException(
-                    ExitCode.CONFIG, "Can't write to " + folder + ": " + FileError.why(e) + ".", null, e);
+                    ExitCode.CONFIG, "Can't write to " + folder + ": " + FileError.reason(e) + ".", null, e);
         }
         if (bundle.hasImage() && topology.service().redis() == Topology.RedisRoute.MOVED) {
             shell.note("With 'redis: moved', Redis clients are sent to names that only the containers know. For clients"

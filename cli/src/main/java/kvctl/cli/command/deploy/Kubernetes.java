@@ -16,7 +16,7 @@ final class Kubernetes {
      * The image tag, derived from the release number. The tag "latest" is avoided because Kubernetes would pull it on
      * every start, which fails if the image was loaded by hand and is in no registry.
      */
-    private static final String TAG = Build.THIS.number().replaceAll("[^A-Za-z0-9_.-]+", "-");
+    private static final String TAG = Build.CURRENT.version().replaceAll("[^A-Za-z0-9_.-]+", "-");
 
     private static final String MANIFEST = """
             # Cluster '%1$s', written by 'kvctl topology export --format k8s'. kustomization.yaml adds the topology and the secrets.

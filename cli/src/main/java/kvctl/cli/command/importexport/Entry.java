@@ -29,8 +29,8 @@ record Entry(byte[] key, byte[] value, long ttlMs, int line) {
      * @param ttl the TTL in milliseconds; empty or 0 if the key never expires
      */
     static Entry of(SourceReader text, SourceReader.Place start, byte[] key, byte[] value, String ttl) {
-        String problem = Limits.keyProblem(key);
-        problem = problem == null ? Limits.valueProblem(value.length) : problem;
+        String problem = Limits.validateKey(key);
+        problem = problem == null ? Limits.validateValueSize(value.length) : problem;
         if (problem != null) {
             throw text.error(start, problem, null);
         }
@@ -46,7 +46,7 @@ record Entry(byte[] key, byte[] value, long ttlMs, int line) {
     private static long parseTtl(SourceReader text, SourceReader.Place start, String digits) {
         try {
             long ttlMs = Long.parseLong(digits);
-            if (ttlMs <= Limits.TTL_MAX_MS) {
+            if (ttlMs <= Limits.MAX_TTL_MS) {
                 return ttlMs;
             }
         } catch (NumberFormatException e) {
@@ -54,7 +54,7 @@ record Entry(byte[] key, byte[] value, long ttlMs, int line) {
         }
         throw text.error(
                 start,
-                TTL + " is " + Keys.name(Bytes.of(digits)) + ", but the limit is " + Limits.TTL_MAX_MS + ".",
+                TTL + " is " + Keys.name(Bytes.of(digits)) + ", but the limit is " + Limits.MAX_TTL_MS + ".",
                 "use 0 for a key that never expires");
     }
 }

@@ -142,7 +142,7 @@ public final class Export implements Callable<Integer> {
             }
             return keys;
         } catch (IOException e) {
-            throw new UserException(ExitCode.OUTPUT, "Cannot write " + out + ": " + FileError.why(e) + ".", null, e);
+            throw new UserException(ExitCode.OUTPUT, "Cannot write " + out + ": " + FileError.reason(e) + ".", null, e);
         }
     }
 

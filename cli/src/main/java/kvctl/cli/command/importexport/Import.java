@@ -213,14 +213,14 @@ public final class Import implements Callable<Integer> {
                 }
             }
             return count;
-        } catch (TextDecoder.Unreadable e) {
+        } catch (TextDecoder.UnreadableTextException e) {
             throw UserException.usage(
                     choice.file() + ":" + e.line() + ":" + e.column() + ": "
                             + Character.toUpperCase(e.getMessage().charAt(0))
                             + e.getMessage().substring(1) + ".",
                     null);
         } catch (IOException e) {
-            throw UserException.usage("Cannot read " + choice.file() + ": " + FileError.why(e) + ".", null);
+            throw UserException.usage("Cannot read " + choice.file() + ": " + FileError.reason(e) + ".", null);
         }
     }
 

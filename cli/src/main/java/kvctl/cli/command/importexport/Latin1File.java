@@ -18,7 +18,7 @@ final class Latin1File {
         try (Reader unicode = new TextDecoder(Files.newInputStream(file))) {
             unicode.transferTo(Writer.nullWriter());
             return false;
-        } catch (TextDecoder.Unreadable e) {
+        } catch (TextDecoder.UnreadableTextException e) {
             return isPrintable(file);
         }
     }

@@ -130,8 +130,8 @@ final class LineEntries implements Entries {
         int odd = hasToldOdd ? -1 : SourceReader.unseen(value, 0);
         if (odd >= 0) {
             hasToldOdd = true;
-            remarks.add("The value in line " + start.line() + " contains " + Confusables.called(value.charAt(odd))
-                    + ", which was kept.");
+            remarks.add("The value in line " + start.line() + " contains "
+                    + Confusables.describeCharacter(value.charAt(odd)) + ", which was kept.");
         }
     }
 

@@ -19,7 +19,7 @@ final class SourceReader implements Closeable {
     static final int END = -1;
 
     /** The maximum number of characters in a cell or line, which is enough for the largest value in any format. */
-    private static final int CELL_CHARS_MOST = 2 * Limits.VALUE_MAX_BYTES;
+    private static final int CELL_CHARS_MOST = 2 * Limits.MAX_VALUE_BYTES;
 
     private static final int AHEAD_CHARS_MOST = 1 << 16;
 
@@ -116,7 +116,7 @@ final class SourceReader implements Closeable {
 
     /** Returns whether the character is a tab or any kind of Unicode space. */
     static boolean isBlank(int c) {
-        return c == ' ' || c == '\t' || " ".equals(Confusables.typed(c));
+        return c == ' ' || c == '\t' || " ".equals(Confusables.asciiReplacement(c));
     }
 
     /** Returns the text without leading and trailing tabs and Unicode spaces. */
@@ -208,7 +208,7 @@ final class SourceReader implements Closeable {
      */
     static int lookalike(String cell) {
         for (int i = 0; i < cell.length(); i++) {
-            String typed = Confusables.typed(cell.charAt(i));
+            String typed = Confusables.asciiReplacement(cell.charAt(i));
             if (typed != null && typed.length() == 1 && " ,;|:=".contains(typed)) {
                 return i;
             }
@@ -218,7 +218,8 @@ final class SourceReader implements Closeable {
 
     /** Creates the error for a confusable character at {@code index} in the cell that starts at {@code start}. */
     UserException odd(Place start, String cell, int at, String hint) {
-        return error(new Place(start.line(), start.column() + at), Confusables.advice(cell.charAt(at)) + ".", hint);
+        return error(
+                new Place(start.line(), start.column() + at), Confusables.formatAdvice(cell.charAt(at)) + ".", hint);
     }
 
     /**
@@ -228,11 +229,12 @@ final class SourceReader implements Closeable {
     void refuseUnseen(Place start, String cell, boolean isKey, String keeps) {
         for (int i = unseen(cell, 0); i >= 0; i = unseen(cell, i + 1)) {
             char c = cell.charAt(i);
-            boolean isInside = !isKey && i > 0 && i < cell.length() - 1 && !"\n".equals(Confusables.typed(c));
+            boolean isInside =
+                    !isKey && i > 0 && i < cell.length() - 1 && !"\n".equals(Confusables.asciiReplacement(c));
             if (!isInside) {
                 throw error(
                         new Place(start.line(), start.column() + i),
-                        "Does " + Confusables.called(c) + " belong to the " + (isKey ? "key" : "value")
+                        "Does " + Confusables.describeCharacter(c) + " belong to the " + (isKey ? "key" : "value")
                                 + "? It is invisible.",
                         "if not, delete it; " + keeps);
             }
@@ -245,7 +247,8 @@ final class SourceReader implements Closeable {
      */
     static int unseen(String cell, int from) {
         for (int i = from; i < cell.length(); i++) {
-            if (Confusables.isOdd(cell, i) && Confusables.typed(cell.charAt(i)).isBlank()) {
+            if (Confusables.isConfusableAt(cell, i)
+                    && Confusables.asciiReplacement(cell.charAt(i)).isBlank()) {
                 return i;
             }
         }
@@ -258,8 +261,8 @@ final class SourceReader implements Closeable {
      */
     static String seemingEnd(CharSequence quoted) {
         return quoted.chars()
-                .filter(c -> "\"".equals(Confusables.typed(c)))
-                .mapToObj(c -> " " + Confusables.named(c) + " does not close it.")
+                .filter(c -> "\"".equals(Confusables.asciiReplacement(c)))
+                .mapToObj(c -> " " + Confusables.formatCodePoint(c) + " does not close it.")
                 .findFirst()
                 .orElse("");
     }
@@ -270,7 +273,7 @@ final class SourceReader implements Closeable {
     }
 
     private static boolean isQuote(char c) {
-        String typed = Confusables.typed(c);
+        String typed = Confusables.asciiReplacement(c);
         return "\"'`".indexOf(c) >= 0 || "\"".equals(typed) || "'".equals(typed);
     }
 
@@ -283,7 +286,7 @@ final class SourceReader implements Closeable {
             case ' ' -> "a blank";
             case ',' -> "a comma";
             case ';' -> "a semicolon";
-            default -> c > ' ' && c < 0x7f ? "" + (char) c : Confusables.named(c);
+            default -> c > ' ' && c < 0x7f ? "" + (char) c : Confusables.formatCodePoint(c);
         };
     }
 

@@ -91,8 +91,8 @@ final class TitleRows {
             Entry entry = entries.next();
             if (entry != null
                     && entry.line() <= MAX_HEADER_LINE
-                    && Bytes.text(entry.key()).equalsIgnoreCase("key")
-                    && Bytes.text(entry.value()).equalsIgnoreCase("value")) {
+                    && Bytes.toText(entry.key()).equalsIgnoreCase("key")
+                    && Bytes.toText(entry.value()).equalsIgnoreCase("value")) {
                 throw possibleTitle(text, start, entry.line());
             }
             return entry;

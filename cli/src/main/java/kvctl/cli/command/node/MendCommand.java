@@ -74,7 +74,7 @@ public final class MendCommand implements Callable<Integer> {
         if (missing != null) {
             throw new UserException(
                     ExitCode.EXPECTATION,
-                    "The cluster is not healthy after " + Durations.text(waitMs) + ": " + missing,
+                    "The cluster is not healthy after " + Durations.format(waitMs) + ": " + missing,
                     "kvctl status");
         }
         if (waitMs > 0) {

@@ -91,7 +91,7 @@ final class NodeRemoveCommand implements Callable<Integer> {
         if (left == 0) {
             throw new UserException(ExitCode.UNSAFE, "'" + name + "' is the last node.", "kvctl cluster down");
         }
-        if (!yes && left < QuorumHealth.FEWEST_THAT_SPARE_ONE) {
+        if (!yes && left < QuorumHealth.MIN_FAULT_TOLERANT_SIZE) {
             throw new UserException(
                     ExitCode.UNSAFE,
                     "Only " + Words.count(left, "node") + " would remain: the loss of one more would stop groups.",

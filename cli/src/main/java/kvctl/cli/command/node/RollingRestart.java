@@ -178,7 +178,7 @@ final class RollingRestart implements AutoCloseable {
                 ExitCode.NO_QUORUM,
                 name
                         + (wasRestarted ? " was restarted, but has not caught up after " : " has not caught up after ")
-                        + Durations.text(waitMs)
+                        + Durations.format(waitMs)
                         + rest,
                 "kvctl status" + (wasRestarted ? "; kvctl restart " + next.name() + " continues" : ""));
     }

@@ -220,7 +220,7 @@ public final class MetaCommands {
             terminalTarget = console.redirect(new Console.Target(to, false));
             shell.note("results go to " + file + "; \\o ends it");
         } catch (IOException e) {
-            throw UserException.usage("Cannot write " + file + ": " + FileError.why(e) + ".", null);
+            throw UserException.usage("Cannot write " + file + ": " + FileError.reason(e) + ".", null);
         }
     }
 
@@ -246,7 +246,7 @@ public final class MetaCommands {
                 clear();
             }
             LocalTime now = LocalTime.now().truncatedTo(ChronoUnit.SECONDS);
-            shell.note("every " + Durations.text(everyMs) + ": " + command + "   " + now + "   Ctrl-C ends it");
+            shell.note("every " + Durations.format(everyMs) + ": " + command + "   " + now + "   Ctrl-C ends it");
             code = repl.runCommand(command, watched);
             if (code == ExitCode.USAGE.code()) {
                 // Only a usage error stops the watch. Any other error may be the condition that the user is watching.
@@ -293,7 +293,7 @@ public final class MetaCommands {
                 if (shell(editor + " '" + file + "'") != 0) {
                     return;
                 }
-                String edited = Bytes.text(Files.readAllBytes(file)).strip();
+                String edited = Bytes.toText(Files.readAllBytes(file)).strip();
                 if (!edited.isEmpty()) {
                     shell.note(edited);
                     history.add(edited);

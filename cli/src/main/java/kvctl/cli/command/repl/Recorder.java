@@ -87,7 +87,8 @@ final class Recorder implements TypedLines {
             throw new UserException(
                     ExitCode.CONFLICT, "The file " + file + " exists already.", "record on OTHER-FILE", e);
         } catch (IOException e) {
-            throw new UserException(ExitCode.CONFIG, "Cannot write " + file + ": " + FileError.why(e) + ".", null, e);
+            throw new UserException(
+                    ExitCode.CONFIG, "Cannot write " + file + ": " + FileError.reason(e) + ".", null, e);
         }
     }
 
@@ -220,7 +221,7 @@ final class Recorder implements TypedLines {
 
     private void copy(Path script) {
         try {
-            write(TextDecoder.read(script).stripTrailing());
+            write(TextDecoder.readFile(script).stripTrailing());
             lines++;
             change = Effect.CHANGES;
             changedNs = System.nanoTime();
@@ -277,7 +278,7 @@ final class Recorder implements TypedLines {
             out.write(Bytes.of(line + "\n"));
         } catch (IOException e) {
             shell.typedLines(null);
-            shell.note("recording has stopped: cannot write " + file + ": " + FileError.why(e));
+            shell.note("recording has stopped: cannot write " + file + ": " + FileError.reason(e));
         }
     }
 
@@ -288,7 +289,7 @@ final class Recorder implements TypedLines {
         try {
             out.close();
         } catch (IOException e) {
-            shell.note("cannot write " + file + ": " + FileError.why(e));
+            shell.note("cannot write " + file + ": " + FileError.reason(e));
         }
         shell.note("recorded " + Words.count(lines, "line") + "; to run them again, on a fresh cluster: " + again());
     }

@@ -210,7 +210,7 @@ public final class Repl {
             }
             return file;
         } catch (FileSystemException e) {
-            shell.note("the history is not saved: " + e.getFile() + ": " + FileError.why(e));
+            shell.note("the history is not saved: " + e.getFile() + ": " + FileError.reason(e));
             return null;
         } catch (IOException e) {
             return null;
@@ -322,7 +322,7 @@ public final class Repl {
                         : "cluster " + seen.name() + ", " + seen.view().up() + " of "
                                 + seen.view().nodes().size() + " nodes up, "
                                 + Words.count(seen.view().map().dataGroups().size(), "group");
-        console.line(console.paint(Color.BOLD, "kvctl " + Build.THIS.number()) + "  " + cluster);
+        console.line(console.paint(Color.BOLD, "kvctl " + Build.CURRENT.version()) + "  " + cluster);
         console.line(console.paint(
                 Color.DIM, "Type ? for help, 'help prompt' for the next line, TAB to complete, \\q to leave."));
     }

@@ -120,12 +120,10 @@ final class ReplCompleter implements Completer {
             int at = positional;
             spec.positionalParameters().stream()
                     .filter(each -> each.index().contains(at))
-                    .filter(
-                            each -> at > 0
-                                    || !each.paramLabel()
-                                            .equals(
-                                                    "GROUP NODE")) // The first argument is the name of a new group,
-                                                                   // which cannot be completed.
+                    .filter(each -> at > 0
+                            || !each.paramLabel()
+                                    .equals("GROUP NODE")) // The first argument is the name of a new group,
+                    // which cannot be completed.
                     .findFirst()
                     .ifPresent(each -> values(each, word, candidates));
         }
@@ -218,8 +216,8 @@ final class ReplCompleter implements Completer {
     }
 
     private static Candidate key(byte[] key) {
-        String text = Bytes.text(key);
-        return new Candidate(text, Bytes.shown(key, false), "keys", null, null, null, true);
+        String text = Bytes.toText(key);
+        return new Candidate(text, Bytes.toPrintable(key, false), "keys", null, null, null, true);
     }
 
     private void nodes(List<Candidate> candidates) {
@@ -258,9 +256,9 @@ final class ReplCompleter implements Completer {
         String ofKey = before + "leader-of:";
         if (word.startsWith(ofKey)) {
             for (byte[] key : poll.keys(word.substring(ofKey.length()), KEYS_MOST, KEYS_WAIT_MS)) {
-                String text = Bytes.text(key);
-                candidates.add(
-                        new Candidate(ofKey + text, ofKey + Bytes.shown(key, false), "keys", null, null, null, true));
+                String text = Bytes.toText(key);
+                candidates.add(new Candidate(
+                        ofKey + text, ofKey + Bytes.toPrintable(key, false), "keys", null, null, null, true));
             }
         } else {
             candidates.add(new Candidate(ofKey, ofKey, "nodes", "the leader of a key's group", null, null, false));

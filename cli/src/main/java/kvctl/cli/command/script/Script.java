@@ -142,7 +142,7 @@ public final class Script {
     }
 
     private void fail(String source, IOException e) {
-        if (e instanceof TextDecoder.Unreadable text) {
+        if (e instanceof TextDecoder.UnreadableTextException text) {
             shell.at(new Position(source, text.line(), "", Tokenizer.split(""), text.column() - 1));
             fail(UserException.usage(capital(text.getMessage()) + ".", null));
             shell.at(null);
@@ -151,7 +151,7 @@ public final class Script {
             fail(UserException.usage(tooLong.getMessage() + " Is this file a script?", null));
             shell.at(null);
         } else {
-            fail(UserException.usage("Cannot read " + source + ": " + FileError.why(e) + ".", null));
+            fail(UserException.usage("Cannot read " + source + ": " + FileError.reason(e) + ".", null));
         }
     }
 

@@ -68,7 +68,7 @@ public final class Wait implements Callable<Integer> {
             String end = missing.endsWith(".") ? "" : ".";
             throw new UserException(
                     ExitCode.EXPECTATION,
-                    "Waited " + Durations.text(limitMs) + " for '" + state + "': " + missing + end,
+                    "Waited " + Durations.format(limitMs) + " for '" + state + "': " + missing + end,
                     hint());
         }
         return 0;

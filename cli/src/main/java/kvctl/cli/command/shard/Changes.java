@@ -157,7 +157,7 @@ final class Changes {
             }
         }
         shell.note("All replicas are in place after "
-                + Durations.text((shell.time().nowNs() - startNs) / 1_000_000));
+                + Durations.format((shell.time().nowNs() - startNs) / 1_000_000));
     }
 
     /**
@@ -253,7 +253,7 @@ final class Changes {
                 ? "nothing would move"
                 : shards(moves) + " would move, "
                         + known.stream().mapToLong(ShardStatus::keys).sum() + " keys, "
-                        + SizeText.of(
+                        + SizeText.format(
                                 known.stream().mapToLong(ShardStatus::bytes).sum());
         List<String> lines = new ArrayList<>();
         lines.add("configuration " + plan.after().number() + ": " + total);

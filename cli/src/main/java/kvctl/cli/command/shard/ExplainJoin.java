@@ -146,7 +146,8 @@ final class ExplainJoin implements Callable<Integer> {
         if (table) {
             int stay = change.after().shardGroups().length - moves.size();
             List<String> lines = List.of(
-                    Changes.shards(moves.size()) + " moved in " + Durations.text(sinceMs()) + ", " + stay + " stayed.",
+                    Changes.shards(moves.size()) + " moved in " + Durations.format(sinceMs()) + ", " + stay
+                            + " stayed.",
                     "The old group serves a shard until the new one has copied it. From then on it answers \"moved\",",
                     "and clients go to the new group.");
             lines.forEach(shell.console()::line);

@@ -107,7 +107,7 @@ public final class Migrate {
             shell.connection().steerMoves("migrate throttle", null, bytesPerS);
             String text = bytesPerS == 0
                     ? "moves run at full speed"
-                    : "each group copies at most " + SizeText.of(bytesPerS) + "/s";
+                    : "each group copies at most " + SizeText.format(bytesPerS) + "/s";
             return done(shell, null, bytesPerS, text);
         }
     }

@@ -120,8 +120,8 @@ public final class Migrations implements Callable<Integer> {
         if (map.steering().paused()) {
             shell.note("Moves are paused; kvctl migrate resume continues them.");
         } else if (map.steering().bytesPerS() > 0) {
-            shell.note("Each group copies at most " + SizeText.of(map.steering().bytesPerS())
-                    + "/s; kvctl migrate throttle off lifts the limit.");
+            shell.note("Each group copies at most "
+                    + SizeText.format(map.steering().bytesPerS()) + "/s; kvctl migrate throttle off lifts the limit.");
         }
     }
 }

@@ -76,7 +76,7 @@ final class MoveProgress {
             }
             return left == 0;
         });
-        String time = Durations.text((shell.time().nowNs() - startNs) / 1_000_000);
+        String time = Durations.format((shell.time().nowNs() - startNs) / 1_000_000);
         say(Changes.shards(moves.size()) + " moved in " + time);
     }
 
@@ -126,7 +126,7 @@ final class MoveProgress {
                 (int) (part * 100),
                 done,
                 Changes.shards(moves.size()),
-                bytesPerS < 1 ? "" : "  " + SizeText.of((long) bytesPerS) + "/s",
+                bytesPerS < 1 ? "" : "  " + SizeText.format((long) bytesPerS) + "/s",
                 waitsFor));
     }
 

@@ -157,7 +157,7 @@ public final class Replica {
                     && !isPlan()
                     && next.size()
                             < Math.min(
-                                    QuorumHealth.FEWEST_THAT_SPARE_ONE,
+                                    QuorumHealth.MIN_FAULT_TOLERANT_SIZE,
                                     group.nodeIds().size())) {
                 throw new UserException(
                         ExitCode.UNSAFE,

@@ -139,7 +139,7 @@ public final class Doctor implements Callable<Integer> {
         return new DoctorChecks.Here(
                 target.name(),
                 command(),
-                Build.THIS.name(),
+                Build.CURRENT.name(),
                 System.currentTimeMillis(),
                 dir != null,
                 data,
@@ -215,7 +215,7 @@ public final class Doctor implements Callable<Integer> {
         int columns = shell.console().outIsTty() ? shell.console().columns() : 0;
         int room = columns - LEVEL_COLUMNS - CHECK_COLUMNS;
         return text.lines()
-                .map(line -> Bytes.shown(Bytes.of(line.strip()), true))
+                .map(line -> Bytes.toPrintable(Bytes.of(line.strip()), true))
                 // Commands are not wrapped, so that they can be copied.
                 .flatMap(line -> room < TEXT_COLUMNS_LEAST || line.matches("(kvctl|chmod|sudo) .*")
                         ? Stream.of(line)

@@ -211,8 +211,8 @@ final class DoctorChecks {
         // Groups of one or two nodes can never tolerate a failure, so they cause no warning.
         List<FaultTolerance> last = all.stream()
                 .filter(group -> group.quorum().isServing()
-                        && group.quorum().spare() == 0
-                        && group.quorum().members() > 2)
+                        && group.quorum().tolerableFailures() == 0
+                        && group.quorum().memberCount() > 2)
                 .toList();
         if (!last.isEmpty()) {
             add(
@@ -311,7 +311,7 @@ final class DoctorChecks {
             String name = node.place().name();
             NodeStatus.Store store = node.status().store();
             leastBytes = Math.min(leastBytes, store.freeBytes());
-            String free = SizeText.of(store.freeBytes());
+            String free = SizeText.format(store.freeBytes());
             String advice = (store.lasts() ? "Free or enlarge its disk" : "Give it more memory in the topology")
                     + ", or delete keys.";
             if (store.isFull()) {
@@ -319,7 +319,7 @@ final class DoctorChecks {
                         PROBLEM,
                         name,
                         name + " is full: it has " + free + " free, and accepts no writes below "
-                                + SizeText.of(store.littleBytes()) + ".",
+                                + SizeText.format(store.littleBytes()) + ".",
                         node.status().faults().isEmpty()
                                 ? advice
                                 : advice + " A fault may be the cause: " + command("faults") + " lists them.");
@@ -327,12 +327,12 @@ final class DoctorChecks {
                 add(
                         WARNING,
                         name,
-                        name + " has only " + free + " free, and holds " + SizeText.of(store.bytes()) + ".",
+                        name + " has only " + free + " free, and holds " + SizeText.format(store.bytes()) + ".",
                         advice);
             }
         }
         if (view.up() > 0) {
-            otherwise("Each node has at least " + SizeText.of(leastBytes) + " free.");
+            otherwise("Each node has at least " + SizeText.format(leastBytes) + " free.");
         }
     }
 
@@ -370,7 +370,7 @@ final class DoctorChecks {
                 add(
                         WARNING,
                         node,
-                        "The clock of " + node + " is " + Durations.text(Math.abs(aheadMs))
+                        "The clock of " + node + " is " + Durations.format(Math.abs(aheadMs))
                                 + (aheadMs > 0 ? " ahead of" : " behind") + " this machine's.",
                         "Run NTP on both. The data is safe, but times in logs mislead, and certificates may be refused.");
             }
@@ -420,7 +420,7 @@ final class DoctorChecks {
 
     private String when(long endMs) {
         long leftMs = endMs - here.nowMs();
-        String left = leftMs < 2 * DAY_MS ? Durations.text(leftMs) : leftMs / DAY_MS + " days";
+        String left = leftMs < 2 * DAY_MS ? Durations.format(leftMs) : leftMs / DAY_MS + " days";
         return "on " + Tls.Ends.day(endMs) + (leftMs < 0 ? "" : ", in " + left);
     }
 
@@ -474,7 +474,7 @@ final class DoctorChecks {
                 .min()
                 .orElse(-1);
         String text =
-                ageMs < 0 ? "The nodes know of no backup." : "The last backup is " + Durations.text(ageMs) + " old.";
+                ageMs < 0 ? "The nodes know of no backup." : "The last backup is " + Durations.format(ageMs) + " old.";
         if (!answers.isEmpty() && (ageMs < 0 || ageMs > BACKUP_MS)) {
             add(WARNING, null, text, "If the data matters, run " + command("backup FILE") + " every day.");
         }

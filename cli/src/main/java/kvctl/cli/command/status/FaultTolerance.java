@@ -42,7 +42,8 @@ public record FaultTolerance(String group, QuorumHealth quorum, String walls) {
     static List<String> sentences(List<FaultTolerance> groups, int all) {
         Map<Integer, List<FaultTolerance>> serving = groups.stream()
                 .filter(group -> group.quorum.isServing())
-                .collect(Collectors.groupingBy(group -> -group.quorum.spare(), TreeMap::new, Collectors.toList()));
+                .collect(Collectors.groupingBy(
+                        group -> -group.quorum.tolerableFailures(), TreeMap::new, Collectors.toList()));
         List<String> sentences = new ArrayList<>();
         serving.forEach((less, alike) -> {
             boolean areAll = alike.size() == all && all > 1;
@@ -66,24 +67,24 @@ public record FaultTolerance(String group, QuorumHealth quorum, String walls) {
      * is known.
      */
     public static String untold(QuorumHealth quorum) {
-        return quorum.together() + " of " + quorum.members()
+        return quorum.connectedVoters() + " of " + quorum.memberCount()
                 + " nodes run and reach each other; the program tells no roles";
     }
 
     private String waits() {
-        if (quorum.isUntold()) {
+        if (quorum.rolesUnknown()) {
             return untold(quorum) + ".";
-        } else if (quorum.spare() >= 0) {
+        } else if (quorum.tolerableFailures() >= 0) {
             return group + " has no leader: writes wait until one is elected.";
         }
         if (!walls.isEmpty()) {
             return group + " has no majority, so writes wait; " + walls + ".";
         }
-        String there = quorum.together() == 0 ? "none" : "only " + quorum.together();
-        return group + " has lost its majority: " + there + " of " + quorum.members()
-                + (quorum.members() == 1 ? " node" : " nodes") + (quorum.together() > 1 ? " are" : " is")
+        String there = quorum.connectedVoters() == 0 ? "none" : "only " + quorum.connectedVoters();
+        return group + " has lost its majority: " + there + " of " + quorum.memberCount()
+                + (quorum.memberCount() == 1 ? " node" : " nodes") + (quorum.connectedVoters() > 1 ? " are" : " is")
                 + " available. Writes wait for "
-                + -quorum.spare() + " more.";
+                + -quorum.tolerableFailures() + " more.";
     }
 
     private static String names(List<FaultTolerance> groups) {

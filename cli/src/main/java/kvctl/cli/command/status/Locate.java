@@ -50,7 +50,7 @@ public final class Locate implements Callable<Integer> {
                 Column.text("replicas"),
                 Column.text("moving_to"))) {
             for (byte[] key : wanted) {
-                int shard = Shards.of(key, map.shardGroups().length);
+                int shard = Shards.forKey(key, map.shardGroups().length);
                 ShardMap.Group owner = map.owner(shard);
                 if (view == null && owner != null && owner.leaderId() == 0) {
                     view = shell.connection().view(map);

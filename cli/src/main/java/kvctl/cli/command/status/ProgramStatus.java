@@ -37,7 +37,7 @@ final class ProgramStatus {
         FaultTolerance spare = FaultTolerance.of(view, group);
         // Omit the quorum summary for a program with its own port that reports roles: Redis, for example, has a master
         // that no majority elects.
-        if (spare.quorum().isUntold()
+        if (spare.quorum().rolesUnknown()
                 || !ProgramHostDir.hasPorts(shell.connection().target().dir())) {
             FaultTolerance.sentences(List.of(spare)).forEach(shell.console()::line);
         }

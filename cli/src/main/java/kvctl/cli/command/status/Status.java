@@ -150,7 +150,7 @@ public final class Status implements Callable<Integer> {
      * Returns the version number without the build suffix, which is what scripts expect in the {@code version} field.
      */
     private static String number(String build) {
-        return build == null ? null : Build.named(build).number();
+        return build == null ? null : Build.parse(build).version();
     }
 
     /**
@@ -530,7 +530,7 @@ public final class Status implements Callable<Integer> {
                         view.node(id) == null ? "" + id : view.node(id).place().name()));
         json.close(']');
         leaders(json, view, group.groupId());
-        json.name("can_lose").number(view.quorum(group).spare()).close('}');
+        json.name("can_lose").number(view.quorum(group).tolerableFailures()).close('}');
     }
 
     /**

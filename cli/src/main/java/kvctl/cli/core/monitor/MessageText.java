@@ -18,7 +18,7 @@ public final class MessageText {
     public static String shown(String text) {
         for (int i = 0; i < text.length(); i++) {
             if (text.charAt(i) < ' ' || text.charAt(i) > '~') {
-                return Bytes.shown(Bytes.of(text), false);
+                return Bytes.toPrintable(Bytes.of(text), false);
             }
         }
         return text; // Fast path: nearly all text is printable ASCII.

@@ -62,7 +62,7 @@ public final class SnapshotJson {
     private static String sample(ShardMap map, int groupId) {
         for (int i = 1; i < SAMPLES_MOST && groupId != ShardMap.CONTROLLER; i++) {
             String key = "key" + i;
-            if (map.shardGroups()[Shards.of(Bytes.of(key), map.shardGroups().length)] == groupId) {
+            if (map.shardGroups()[Shards.forKey(Bytes.of(key), map.shardGroups().length)] == groupId) {
                 return key;
             }
         }
@@ -151,7 +151,7 @@ public final class SnapshotJson {
         json.open('[');
         for (ShardMap.Group group : now.map().groups()) {
             json.open('{').name("id").number(group.groupId());
-            json.name("spare").number(now.quorum(group).spare()).close('}');
+            json.name("spare").number(now.quorum(group).tolerableFailures()).close('}');
         }
         json.close(']');
     }

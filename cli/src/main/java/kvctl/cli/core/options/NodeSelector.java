@@ -208,7 +208,7 @@ public final class NodeSelector {
     private static ShardMap.Group owner(ShardMap map, String word) {
         boolean quoted = word.matches("(?s)'[^']*'|\"[^\"]*\"");
         byte[] key = Keys.of(quoted ? word.substring(1, word.length() - 1) : word);
-        int shard = Shards.of(key, map.shardGroups().length);
+        int shard = Shards.forKey(key, map.shardGroups().length);
         int groupId = map.shardGroups()[shard];
         if (groupId == ShardMap.NO_GROUP) {
             throw new UserException(

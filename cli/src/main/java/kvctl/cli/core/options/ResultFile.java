@@ -70,7 +70,7 @@ public final class ResultFile {
     private static String problem(Path file, IOException e) {
         String why = e instanceof NoSuchFileException
                 ? "there is no folder " + (file.getParent() == null ? "." : file.getParent())
-                : FileError.why(e);
+                : FileError.reason(e);
         return "Cannot write " + file + ": " + why + ".";
     }
 }

@@ -30,8 +30,8 @@ public final class TtlOption {
      * @throws UserException with the usage exit code, if the text is not a valid TTL
      */
     public static long parseMs(String text) {
-        long ms = DurationText.parseSecondsMs(text.trim());
-        if (ms < 1 || Limits.ttlProblem(ms) != null) {
+        long ms = DurationText.parseMsDefaultSeconds(text.trim());
+        if (ms < 1 || Limits.validateTtl(ms) != null) {
             throw UserException.usage(
                     "'" + text + "' is not a time to live.",
                     ms == 0

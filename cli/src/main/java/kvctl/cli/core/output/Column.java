@@ -98,10 +98,10 @@ public record Column(String name, String heading, Kind kind, boolean ifRoom) {
             return "";
         }
         return switch (kind) {
-            case BYTES -> Bytes.shown((byte[]) cell, false);
-            case SIZE -> SizeText.of(((Number) cell).longValue());
-            case MS -> Durations.text(((Number) cell).longValue());
-            case TEXT -> Bytes.shown(Bytes.of(cell.toString()), false);
+            case BYTES -> Bytes.toPrintable((byte[]) cell, false);
+            case SIZE -> SizeText.format(((Number) cell).longValue());
+            case MS -> Durations.format(((Number) cell).longValue());
+            case TEXT -> Bytes.toPrintable(Bytes.of(cell.toString()), false);
             case NUMBER, FLAG -> cell.toString();
         };
     }

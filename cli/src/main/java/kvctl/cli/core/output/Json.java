@@ -98,7 +98,7 @@ public final class Json {
      * Writes a byte array as {@code "name":"text"} if it is valid UTF-8, and as {@code "name_base64":"..."} otherwise.
      */
     public Json bytes(String name, byte[] value) {
-        String utf8 = Bytes.utf8OrNull(value);
+        String utf8 = Bytes.decodeUtf8OrNull(value);
         if (utf8 != null) {
             return name(name).text(utf8);
         }
@@ -130,7 +130,9 @@ public final class Json {
                 case '\t' -> text.append("\\t");
                 default -> {
                     if (c < 0x20 || c == 0x7f) {
-                        text.append("\\u00").append(Bytes.HEX.charAt(c >> 4)).append(Bytes.HEX.charAt(c & 15));
+                        text.append("\\u00")
+                                .append(Bytes.HEX_DIGITS.charAt(c >> 4))
+                                .append(Bytes.HEX_DIGITS.charAt(c & 15));
                     } else {
                         text.append(c);
                     }

@@ -17,7 +17,7 @@ public final class Keys {
      */
     public static byte[] of(String word) {
         byte[] key = Bytes.of(word);
-        String problem = Limits.keyProblem(key);
+        String problem = Limits.validateKey(key);
         if (problem != null) {
             throw UserException.usage(problem, null);
         }
@@ -26,13 +26,13 @@ public final class Keys {
 
     /** Formats a key for a message: quoted, escaped for the terminal, and truncated if it is long. */
     public static String name(byte[] key) {
-        String shown = Bytes.shown(LargeText.firstSlice(key), false);
+        String shown = Bytes.toPrintable(LargeText.firstSlice(key), false);
         return "'" + (shown.length() > 60 ? shown.substring(0, 57) + "..." : shown) + "'";
     }
 
     /** Quotes a key for a suggested command that the user can paste into a system shell or the REPL. */
     public static String word(byte[] key) {
-        String text = Bytes.text(key);
+        String text = Bytes.toText(key);
         String quoted = Words.quoted(text);
         return quoted.equals(text) && !text.matches("[\\w@%+=:,./-]+") ? "'" + text + "'" : quoted;
     }
@@ -42,7 +42,7 @@ public final class Keys {
      * glob pattern. Returns null if the key looks normal.
      */
     public static String oddity(byte[] key) {
-        String text = Bytes.text(key);
+        String text = Bytes.toText(key);
         String unseen = InvisibleCharacters.in(text);
         if (unseen != null) {
             return unseen;

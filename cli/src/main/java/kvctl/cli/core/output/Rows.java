@@ -206,7 +206,7 @@ public final class Rows implements AutoCloseable {
     private static String csv(Object cell) {
         String text;
         if (cell instanceof byte[] bytes) {
-            String utf8 = Bytes.utf8OrNull(bytes);
+            String utf8 = Bytes.decodeUtf8OrNull(bytes);
             text = utf8 != null && !utf8.startsWith(BASE64)
                     ? utf8
                     : BASE64 + Base64.getEncoder().encodeToString(bytes);
@@ -230,7 +230,7 @@ public final class Rows implements AutoCloseable {
      * @param isTerminal whether to also escape all other control characters, which a terminal would interpret
      */
     private static String tsv(Object cell, boolean isShown) {
-        String text = cell instanceof byte[] bytes ? Bytes.text(bytes) : plain(cell);
+        String text = cell instanceof byte[] bytes ? Bytes.toText(bytes) : plain(cell);
         StringBuilder out = new StringBuilder(text.length());
         for (int i = 0; i < text.length(); i++) {
             char c = text.charAt(i);
@@ -241,10 +241,10 @@ public final class Rows implements AutoCloseable {
                 case '\r' -> out.append("\\r");
                 default -> {
                     if (Words.isByte(text, i)) {
-                        Bytes.escape(out, (byte) (c - 0xdc00));
+                        Bytes.appendHexEscape(out, (byte) (c - 0xdc00));
                     } else if (isShown && Character.isISOControl(c)) {
                         for (byte each : Character.toString(c).getBytes(StandardCharsets.UTF_8)) {
-                            Bytes.escape(out, each);
+                            Bytes.appendHexEscape(out, each);
                         }
                     } else {
                         out.append(c);

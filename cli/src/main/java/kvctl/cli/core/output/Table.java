@@ -101,7 +101,7 @@ final class Table {
 
     private void appendLarge(byte[] value) {
         for (byte[] slice : LargeText.slices(value)) {
-            append(Bytes.shown(slice, false));
+            append(Bytes.toPrintable(slice, false));
         }
     }
 

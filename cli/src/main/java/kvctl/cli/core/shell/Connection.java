@@ -382,7 +382,7 @@ public final class Connection implements AutoCloseable {
     }
 
     private Result read(byte[] key, CompletableFuture<Result> future) {
-        Result result = await(future, known -> known.owner(Shards.of(key, known.shardGroups().length)));
+        Result result = await(future, known -> known.owner(Shards.forKey(key, known.shardGroups().length)));
         shell.answered(result, (shell.time().nowNs() - askedNs) / 1e6);
         return result;
     }

@@ -75,7 +75,7 @@ public final class Consistency {
         boolean leads = relaxed.level() == Freshness.Level.LEASE;
         String heard = relaxed.heardMs() < 0
                 ? "no contact since it started"
-                : "last contact with " + (leads ? "a majority " : "the leader ") + Durations.text(relaxed.heardMs())
+                : "last contact with " + (leads ? "a majority " : "the leader ") + Durations.format(relaxed.heardMs())
                         + " ago";
         return word(relaxed.level()) + ": " + result.node() + " as of index " + result.index() + ", term "
                 + relaxed.term() + ", " + heard;

@@ -135,7 +135,7 @@ public final class Errors {
      */
     private UserException disk(IOException error) {
         String hint = Home.hint(Home.of(shell.console().env()), error);
-        return new UserException(ExitCode.CONFIG, FileError.sentence(error), hint, error);
+        return new UserException(ExitCode.CONFIG, FileError.describe(error), hint, error);
     }
 
     private void print(UserException error) {
@@ -153,7 +153,7 @@ public final class Errors {
      * characters.
      */
     private static String safe(String text) {
-        return Bytes.shown(Bytes.of(LargeText.abbreviate(text)), true);
+        return Bytes.toPrintable(Bytes.of(LargeText.abbreviate(text)), true);
     }
 
     /**
@@ -199,7 +199,7 @@ public final class Errors {
             Path file = Files.createTempFile(dir, "kvctl-", ".txt");
             Files.writeString(
                     file,
-                    "kvctl " + Build.THIS.name() + " on Java " + System.getProperty("java.version") + ", "
+                    "kvctl " + Build.CURRENT.name() + " on Java " + System.getProperty("java.version") + ", "
                             + System.getProperty("os.name") + "\n" + Instant.now() + "\n\n" + trace(error));
             return new UserException(ExitCode.INTERNAL, "Internal error: " + what + ". Report: " + file, hint, error);
         } catch (IOException | RuntimeException e) {

@@ -183,7 +183,7 @@ public final class Shell implements AutoCloseable {
     public void echo(String command) {
         console.note(console.paintErr(
                 Color.DIM,
-                "> " + Bytes.shown(Bytes.of(LargeText.abbreviate(command).strip()), true)));
+                "> " + Bytes.toPrintable(Bytes.of(LargeText.abbreviate(command).strip()), true)));
     }
 
     /**

@@ -65,7 +65,7 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
             return new Target(dir.name(), endpoints.clusterId(), List.of(addresses), dir, credentials);
         } catch (UncheckedIOException e) {
             String hint = Home.hint(Home.of(env), e.getCause());
-            throw new UserException(ExitCode.CONFIG, FileError.sentence(e.getCause()), hint, e);
+            throw new UserException(ExitCode.CONFIG, FileError.describe(e.getCause()), hint, e);
         } catch (InvalidPathException e) {
             throw e; // ErrorReporter has a specific message for this exception.
         } catch (IllegalArgumentException e) {
@@ -78,7 +78,7 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
         String file = settings.access().tokenFile();
         try {
             return new Credentials(
-                    file == null ? found.token() : Tokens.first(TextDecoder.read(Path.of(file))),
+                    file == null ? found.token() : Tokens.parseFirst(TextDecoder.readFile(Path.of(file))),
                     settings.access().tls() == null
                             ? found.folder()
                             : Path.of(settings.access().tls()));
@@ -92,7 +92,7 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
      * set inside a node's container, or else from the local cluster that has the address.
      */
     private static Credentials credentials(Map<String, String> env, String address, boolean admin) {
-        String token = Tokens.first(env.getOrDefault("KVCTL_TOKEN", ""));
+        String token = Tokens.parseFirst(env.getOrDefault("KVCTL_TOKEN", ""));
         String tls = env.getOrDefault("KVCTL_TLS", "");
         String tokens = env.getOrDefault("KVCTL_TOKENS", "");
         token = token.isEmpty() && !tokens.isEmpty() ? ClusterDir.token(Path.of(tokens), admin) : token;

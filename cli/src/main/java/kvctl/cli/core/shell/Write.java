@@ -48,11 +48,11 @@ public record Write(Op op, byte[] key, long version, byte[] value, RequestId id,
         byte[] key = Bytes.of(words[1]);
         byte[] value = op == Op.DELETE ? null : Bytes.of(words[2]);
         boolean isOdd = words[1].startsWith("-")
-                || Limits.keyProblem(key) != null
+                || Limits.validateKey(key) != null
                 || InvisibleCharacters.in(words[1]) != null
                 || op == Op.DELETE && Keys.oddity(key) != null
                 || value != null && (words[2].startsWith("-") || words[2].endsWith("\r"))
-                || value != null && Limits.valueProblem(value.length) != null;
+                || value != null && Limits.validateValueSize(value.length) != null;
         return isOdd
                 ? null
                 : new Write(op, key, 0, value, null, shell.settings().ack());

@@ -54,7 +54,7 @@ public final class CommandReader {
         private final int line;
 
         TooLongException(int line) {
-            super("The line is too long: the limit for one command is " + SizeText.of(MAX_COMMAND_BYTES) + ".");
+            super("The line is too long: the limit for one command is " + SizeText.format(MAX_COMMAND_BYTES) + ".");
             this.line = line;
         }
 

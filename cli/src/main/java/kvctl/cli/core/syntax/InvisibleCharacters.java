@@ -18,7 +18,7 @@ public final class InvisibleCharacters {
         for (int i = 0; i < word.length(); i++) {
             char c = word.charAt(i);
             if (isInvisible(c) || c != ' ' && Character.isSpaceChar(c)) {
-                return "it contains an invisible " + Confusables.named(c);
+                return "it contains an invisible " + Confusables.formatCodePoint(c);
             }
         }
         return null;

@@ -31,7 +31,7 @@ public final class Tokenizer {
      * The length limit for a token. It is twice the maximum value size, so that a value that is somewhat too large
      * still gets the error that states its size.
      */
-    private static final int MAX_WORD_CHARS = 2 * Limits.VALUE_MAX_BYTES;
+    private static final int MAX_WORD_CHARS = 2 * Limits.MAX_VALUE_BYTES;
 
     private static final int MAX_WORDS = 250_000;
     private static final String FENCE = "```";
@@ -213,7 +213,7 @@ public final class Tokenizer {
             } else if ((c == '\'' || c == '"') && followsOption(start)) {
                 readQuoted(c);
             } else if (ODD_QUOTES.indexOf(c) >= 0 && (at == start || followsOption(start))) {
-                bad(Confusables.named(c) + ODD_QUOTE, at);
+                bad(Confusables.formatCodePoint(c) + ODD_QUOTE, at);
             } else if (!refusesInvisible()) {
                 word.append(c);
                 at++;
@@ -224,7 +224,7 @@ public final class Tokenizer {
     private boolean refusesLongWord(int start) {
         boolean isTooLong = word.length() >= MAX_WORD_CHARS;
         if (isTooLong) {
-            bad("this word is too long; the limit for a value is " + SizeText.of(Limits.VALUE_MAX_BYTES), start);
+            bad("this word is too long; the limit for a value is " + SizeText.format(Limits.MAX_VALUE_BYTES), start);
         }
         return isTooLong;
     }
@@ -232,7 +232,7 @@ public final class Tokenizer {
     private void refuseOddDash() {
         int odd = oddDash(source, at);
         if (odd >= 0) {
-            bad(Confusables.named(source.charAt(odd)) + NO_OPTION + ", or the word in quotes", odd);
+            bad(Confusables.formatCodePoint(source.charAt(odd)) + NO_OPTION + ", or the word in quotes", odd);
         }
     }
 
@@ -258,14 +258,17 @@ public final class Tokenizer {
     public static String oddOption(String word) {
         int odd = oddDash(word, 0);
         boolean hadQuotes = word.chars().anyMatch(Tokenizer::isBlank);
-        return odd < 0 || hadQuotes ? null : Confusables.named(word.charAt(odd)) + NO_OPTION;
+        return odd < 0 || hadQuotes ? null : Confusables.formatCodePoint(word.charAt(odd)) + NO_OPTION;
     }
 
     private boolean refusesInvisible() {
         char c = source.charAt(at);
         boolean isInvisible = InvisibleCharacters.isInvisible(c);
         if (isInvisible) {
-            bad("an invisible " + Confusables.named(c) + " is here: delete it, or write the word in quotes", at);
+            bad(
+                    "an invisible " + Confusables.formatCodePoint(c)
+                            + " is here: delete it, or write the word in quotes",
+                    at);
         }
         return isInvisible;
     }
@@ -407,7 +410,7 @@ public final class Tokenizer {
     public static String oddEnd(String text, int open) {
         for (int i = open; i < text.length(); i++) {
             if (ODD_QUOTES.indexOf(text.charAt(i)) >= 0) {
-                return Confusables.named(text.charAt(i));
+                return Confusables.formatCodePoint(text.charAt(i));
             }
         }
         return null;

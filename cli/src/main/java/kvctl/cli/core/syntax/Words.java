@@ -32,9 +32,11 @@ public final class Words {
                 case '\r' -> out.append("\\r");
                 default -> {
                     if (isByte(word, i)) {
-                        Bytes.escape(out, (byte) (c - 0xdc00));
+                        Bytes.appendHexEscape(out, (byte) (c - 0xdc00));
                     } else if (Character.isISOControl(c)) {
-                        out.append("\\u00").append(Bytes.HEX.charAt(c >> 4)).append(Bytes.HEX.charAt(c & 15));
+                        out.append("\\u00")
+                                .append(Bytes.HEX_DIGITS.charAt(c >> 4))
+                                .append(Bytes.HEX_DIGITS.charAt(c & 15));
                     } else {
                         out.append(c);
                     }

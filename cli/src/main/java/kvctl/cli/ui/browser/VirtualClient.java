@@ -109,7 +109,7 @@ final class VirtualClient {
             Request.Write write = entry.kind() == Entry.Kind.COMMAND && entry.index() <= applied ? write(entry) : null;
             if (write != null && Arrays.equals(write.key(), Bytes.of(key))) {
                 String before = write.op() == Op.APPEND && value != null ? value : "";
-                value = write.op() == Op.DELETE ? null : before + Bytes.text(write.value());
+                value = write.op() == Op.DELETE ? null : before + Bytes.toText(write.value());
             }
         }
         return value == null ? failed(ExitCode.NOT_FOUND, "Key '" + key + "' not found.") : new Ran(0, value, null);

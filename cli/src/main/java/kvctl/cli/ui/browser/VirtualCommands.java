@@ -163,7 +163,7 @@ final class VirtualCommands {
             throw usage("'" + verb + "' takes a key" + (op.hasValue() ? " and a value." : "."));
         }
         String value = op.hasValue() ? words.get(1) : "";
-        String problem = Limits.problem(Bytes.of(words.get(0)), Bytes.of(value));
+        String problem = Limits.validateWrite(Bytes.of(words.get(0)), Bytes.of(value));
         if (problem != null) {
             throw usage(problem);
         }
@@ -189,7 +189,7 @@ final class VirtualCommands {
      */
     String unhealthy() {
         ClusterSnapshot now = group.look();
-        boolean isWhole = now.quorum(now.map().group(GROUP)).together() == all.size() && now.leader(GROUP) != 0;
+        boolean isWhole = now.quorum(now.map().group(GROUP)).connectedVoters() == all.size() && now.leader(GROUP) != 0;
         return isWhole ? null : "not all nodes follow a leader";
     }
 
@@ -215,8 +215,8 @@ final class VirtualCommands {
     // --- Fault commands ---
 
     private void inject(String text, List<Fault> rules) {
-        if (group.faults().size() >= Limits.FAULTS_MAX) {
-            throw usage("There are " + Limits.FAULTS_MAX + " faults already. Heal some first.");
+        if (group.faults().size() >= Limits.MAX_ACTIVE_FAULTS) {
+            throw usage("There are " + Limits.MAX_ACTIVE_FAULTS + " faults already. Heal some first.");
         }
         group.inject("f" + ++faults, text, rules);
     }

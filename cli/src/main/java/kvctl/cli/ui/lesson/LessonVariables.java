@@ -46,7 +46,7 @@ final class LessonVariables {
         this.cluster = cluster;
         this.stage = stage;
         ShardMap map = cluster.map();
-        int shard = Shards.of(Bytes.of(KEY), map.shardGroups().length);
+        int shard = Shards.forKey(Bytes.of(KEY), map.shardGroups().length);
         group = map.group(map.shardGroups()[shard]);
         String leader = group == null || group.nodeIds().size() < LEAST ? null : leader();
         if (leader == null) {
@@ -146,7 +146,7 @@ final class LessonVariables {
             ClusterSnapshot now = cluster.look();
             int leaderId = now.leader(group.groupId());
             found[0] = leaderId == 0 ? null : now.map().nodeName(leaderId);
-            return leaderId != 0 || now.quorum(group).isUntold();
+            return leaderId != 0 || now.quorum(group).rolesUnknown();
         });
         return found[0];
     }

@@ -122,7 +122,7 @@ public final class ExplainCommand {
         byte[] key = Keys.of(keyWord);
         byte[] value = valueWord == null ? null : Bytes.of(valueWord);
         ShardMap map = shell.connection().freshMap();
-        ShardMap.Group group = map.group(map.shardGroups()[Shards.of(key, map.shardGroups().length)]);
+        ShardMap.Group group = map.group(map.shardGroups()[Shards.forKey(key, map.shardGroups().length)]);
         int followers = tellers(map, group) - 1;
 
         long wayId = ThreadLocalRandom.current().nextLong() | 1;

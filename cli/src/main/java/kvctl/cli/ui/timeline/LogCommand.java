@@ -132,7 +132,7 @@ public final class LogCommand implements Callable<Integer> {
     }
 
     private EntryTexts texts(ShardMap map) {
-        int last = Math.min(count == null ? FEW : count, Limits.ENTRY_TEXTS_MAX);
+        int last = Math.min(count == null ? FEW : count, Limits.MAX_ENTRY_SUMMARIES);
         List<Integer> ids = map.nodes().stream().map(ShardMap.Node::nodeId).toList();
         return new EntryTexts(
                 NodePollResult.ofEach(shell.connection(), ids, (client, id) -> EntryTexts.ask(client, id, last)));

@@ -118,7 +118,7 @@ final class LogDrawing {
     }
 
     private boolean isUntold(Map<ShardMap.Node, NodePollResult> looks) {
-        return QuorumHealth.areUntold(looks.values().stream()
+        return QuorumHealth.allRolesUnknown(looks.values().stream()
                 .map(look -> look.replica(group.groupId()))
                 .filter(Objects::nonNull)
                 .toList());

@@ -91,7 +91,7 @@ final class TimelineDrawing {
 
     private List<String> lines(Happened each, String time) {
         Event event = each.event();
-        String text = Bytes.shown(Bytes.of(EventText.of(map, event)), false);
+        String text = Bytes.toPrintable(Bytes.of(EventText.of(map, event)), false);
         if (EventText.isOfFault(event) || EventText.isRemark(event)) {
             // The text of a fault or a program warning already names its nodes.
             Color ink = EventText.isRemark(event) ? Color.RED : Color.YELLOW;

@@ -175,12 +175,12 @@ public final class TopDrawing {
                 .orElse(0);
         String head = TextWidth.fit(group.name(), names) + " ".repeat(GAP);
         QuorumHealth quorum = now.quorum(group);
-        if (quorum.isUntold() || now.map().isOfPrograms() && now.up() == 0) {
-            String reach = quorum.isUntold() ? FaultTolerance.untold(quorum) : "no program responds";
+        if (quorum.rolesUnknown() || now.map().isOfPrograms() && now.up() == 0) {
+            String reach = quorum.rolesUnknown() ? FaultTolerance.untold(quorum) : "no program responds";
             return console.paint(Color.BOLD, head) + TextWidth.cut(reach, columns - TextWidth.of(head));
         }
         int leader = now.leader(group.groupId());
-        int spare = quorum.spare();
+        int spare = quorum.tolerableFailures();
         String leads = leader == 0 ? "no leader" : TextWidth.cut(now.map().nodeName(leader), NAME_MOST) + " leads";
         // An external program may also append reads to its log, so its log entries are not called writes.
         String unit = now.map().isOfPrograms() ? "commits" : "writes";
@@ -348,7 +348,7 @@ public final class TopDrawing {
                         ? Color.RED
                         : EventText.isOfNode(event) ? Color.YELLOW : Color.PLAIN;
         String time = TIME.format(Instant.ofEpochMilli(event.atMs()).atZone(ZoneId.systemDefault()));
-        String shown = Bytes.shown(Bytes.of(text), false);
+        String shown = Bytes.toPrintable(Bytes.of(text), false);
         return console.paint(Color.DIM, time)
                 + " ".repeat(GAP)
                 + console.paint(ink, TextWidth.cut(shown, columns - time.length() - GAP));
@@ -366,7 +366,8 @@ public final class TopDrawing {
         }
         String problem = last.isEmpty() ? null : last.get(last.size() - 1).problem();
         if (problem != null) {
-            lines.add(console.paint(Color.RED, TextWidth.cut("  " + Bytes.shown(Bytes.of(problem), false), columns)));
+            lines.add(console.paint(
+                    Color.RED, TextWidth.cut("  " + Bytes.toPrintable(Bytes.of(problem), false), columns)));
         }
         return lines.subList(Math.max(0, lines.size() - DEED_LINES), lines.size());
     }

@@ -219,7 +219,7 @@ public final class BenchCommand implements Callable<Integer> {
                 Math.round(count * 1e9 / Math.max(1, sinceNs)),
                 now.errors(),
                 now.unknown(),
-                Durations.text(now.longestGapMs())));
+                Durations.format(now.longestGapMs())));
     }
 
     private void tellFailures(String when, Statistics statistics) {

@@ -67,7 +67,7 @@ final class KeySpace {
         if (data.shards().isEmpty()) {
             Arrays.fill(wanted, true);
         }
-        int only = Shards.ofPrefix(data.prefixBytes(), shardCount);
+        int only = Shards.forPrefix(data.prefixBytes(), shardCount);
         if (only >= 0 && !wanted[only]) {
             // Without this check, the search for keys in the selected shards would never finish.
             throw UserException.usage(
@@ -118,14 +118,14 @@ final class KeySpace {
     private byte[] byChance(int number) {
         SplittableRandom random = new SplittableRandom(mixed(data.seed()) + number);
         byte[] key = key(random.nextLong(digitsEnd));
-        for (int tries = 0; !wanted[shard(key)] && tries < Shards.SLOTS; tries++) {
+        for (int tries = 0; !wanted[shard(key)] && tries < Shards.SLOT_COUNT; tries++) {
             key = key(random.nextLong(digitsEnd));
         }
         return key;
     }
 
     int shard(byte[] key) {
-        return Shards.of(key, wanted.length);
+        return Shards.forKey(key, wanted.length);
     }
 
     /**

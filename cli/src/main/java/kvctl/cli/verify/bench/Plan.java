@@ -34,7 +34,7 @@ record Plan(
     static final int RATE_MAX = 1_000_000;
 
     /** A connection allows only this many requests in flight, so additional clients would only queue inside it. */
-    static final int CLIENTS_PER_CONNECTION_MAX = Limits.SESSION_WINDOW;
+    static final int CLIENTS_PER_CONNECTION_MAX = Limits.MAX_SESSION_IN_FLIGHT;
 
     /**
      * Validates the benchmark settings.
@@ -82,8 +82,8 @@ record Plan(
             if (keys != RANDOM) {
                 within("--keys", keys, 1, KEYS_MAX);
             }
-            within("--key-size", keyBytes, 1, Limits.KEY_MAX_BYTES);
-            within("--value-size", valueBytes, 0, Limits.VALUE_MAX_BYTES);
+            within("--key-size", keyBytes, 1, Limits.MAX_KEY_BYTES);
+            within("--value-size", valueBytes, 0, Limits.MAX_VALUE_BYTES);
             shards = List.copyOf(shards);
             if (prefix.getBytes(StandardCharsets.UTF_8).length >= keyBytes) {
                 throw UserException.usage(

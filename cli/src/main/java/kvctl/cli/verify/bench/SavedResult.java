@@ -72,11 +72,11 @@ record SavedResult(String file, Map<String, Object> fields) {
 
     private static String text(Path file) {
         try {
-            return TextDecoder.read(file);
+            return TextDecoder.readFile(file);
         } catch (NoSuchFileException e) {
             throw UserException.usage("There is no file " + file + ".", null);
         } catch (IOException e) {
-            throw UserException.usage("Cannot read " + file + ": " + FileError.why(e) + ".", null);
+            throw UserException.usage("Cannot read " + file + ": " + FileError.reason(e) + ".", null);
         }
     }
 }

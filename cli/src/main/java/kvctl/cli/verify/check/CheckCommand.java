@@ -350,7 +350,7 @@ public final class CheckCommand implements Callable<Integer> {
                     isBelow ? null : reason);
         }
         if (isBelow) {
-            shell.console().line(Bytes.shown(Bytes.of(reason), false));
+            shell.console().line(Bytes.toPrintable(Bytes.of(reason), false));
         }
         List<?> seen = found == null ? verdict.window() : found.seen();
         seen.forEach(operation -> shell.note("  " + span.told(operation.toString())));
@@ -407,7 +407,7 @@ public final class CheckCommand implements Callable<Integer> {
                         && !stop.await(Math.min(STEP_MS, forMs - passedMs))) {
                     passedMs = Math.min(passedMs + STEP_MS, forMs);
                     if (shell.console().errIsTty() && (passedMs % TELL_MS == 0 || passedMs == forMs)) {
-                        shell.note(Durations.text(passedMs) + "  " + check.progress());
+                        shell.note(Durations.format(passedMs) + "  " + check.progress());
                     }
                 }
                 Check.Outcome outcome = check.end();

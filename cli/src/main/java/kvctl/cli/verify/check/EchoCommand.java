@@ -71,7 +71,7 @@ final class EchoCommand implements Callable<Integer> {
         String reply = shell.connection().ask(client -> Programs.send(client, node.nodeId(), body));
         return "echo_ok".equals(field(reply, "type")) && text.equals(field(reply, "echo"))
                 ? null
-                : node.name() + " was sent " + body + ", and replied " + Bytes.shown(Bytes.of(reply), false);
+                : node.name() + " was sent " + body + ", and replied " + Bytes.toPrintable(Bytes.of(reply), false);
     }
 
     /**

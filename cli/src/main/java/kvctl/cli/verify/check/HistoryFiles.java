@@ -83,7 +83,7 @@ final class HistoryFiles {
             throw UserException.usage(source(files.get(e.source())) + ": " + e.getMessage(), null);
         } catch (IOException e) {
             String which = files.size() == 1 ? source(files.get(0)) : "the files";
-            throw UserException.usage("Cannot read " + which + ": " + FileError.why(e) + ".", null);
+            throw UserException.usage("Cannot read " + which + ": " + FileError.reason(e) + ".", null);
         } finally {
             for (InputStream in : opened) {
                 in.close();
@@ -104,7 +104,7 @@ final class HistoryFiles {
         } catch (NoSuchFileException e) {
             throw UserException.usage("There is no file " + file + ".", null);
         } catch (IOException e) {
-            throw UserException.usage("Cannot read " + source(file) + ": " + FileError.why(e) + ".", null);
+            throw UserException.usage("Cannot read " + source(file) + ": " + FileError.reason(e) + ".", null);
         }
     }
 }

@@ -98,7 +98,7 @@ public final class Appends implements CaseLoad {
                 lab.lenient(MORE_MS));
         lab.expect(
                 done,
-                each + " more appends by each client in " + Durations.text(lab.lenient(MORE_MS)),
+                each + " more appends by each client in " + Durations.format(lab.lenient(MORE_MS)),
                 "fewer; " + acknowledged() + " in total");
     }
 

@@ -54,8 +54,8 @@ public final class CaseMetrics {
 
     static String amount(String name, long value) {
         if (name.endsWith("_ms")) {
-            return Durations.text(value);
+            return Durations.format(value);
         }
-        return name.endsWith("_bytes") ? SizeText.of(value) : Long.toString(value);
+        return name.endsWith("_bytes") ? SizeText.format(value) : Long.toString(value);
     }
 }

@@ -128,6 +128,8 @@ public final class Configurations {
         long fromNs = lab.nowNs();
         boolean settled = lab.until(() -> movesLeft() == 0, lab.lenient(CHANGE_MS));
         lab.expect(
-                settled, "all shards to arrive", "some are still moving after " + Durations.text(lab.msSince(fromNs)));
+                settled,
+                "all shards to arrive",
+                "some are still moving after " + Durations.format(lab.msSince(fromNs)));
     }
 }

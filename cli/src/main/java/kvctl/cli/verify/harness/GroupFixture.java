@@ -187,10 +187,10 @@ public final class GroupFixture {
         long ms = lab.msSince(sinceNs);
         lab.expect(
                 elected,
-                "one leader among " + list(without(lab.away())) + " within " + Durations.text(mostMs),
+                "one leader among " + list(without(lab.away())) + " within " + Durations.format(mostMs),
                 roles());
         lab.within("leader", ms, mostMs);
-        lab.say("%s leads in term %d%s", found[0], term[0], ms < 200 ? "" : " after " + Durations.text(ms));
+        lab.say("%s leads in term %d%s", found[0], term[0], ms < 200 ? "" : " after " + Durations.format(ms));
         return found[0];
     }
 
@@ -363,7 +363,7 @@ public final class GroupFixture {
         lab.promise(after.equals(before), "commit index " + before + " without a majority", "commit index " + after);
         lab.say(
                 "%d %s at %s, without a majority: no answer in %s, as expected",
-                submitted.size(), submitted.size() == 1 ? "put" : "puts", list(members), Durations.text(ms));
+                submitted.size(), submitted.size() == 1 ? "put" : "puts", list(members), Durations.format(ms));
         return submitted;
     }
 
@@ -505,7 +505,7 @@ public final class GroupFixture {
             lab.bytes("log", bytes);
             lab.say(
                     "%d puts in %s until a snapshot replaced the old entries: %d bytes of log are left",
-                    sent, Durations.text(lab.msSince(fromNs)), bytes);
+                    sent, Durations.format(lab.msSince(fromNs)), bytes);
         }
     }
 }

@@ -173,7 +173,7 @@ public final class ShardKvFixture {
 
     public int[] shardsOfKeys() {
         return expected.keySet().stream()
-                .mapToInt(key -> Shards.of(TestContext.bytes(key), lab.shards()))
+                .mapToInt(key -> Shards.forKey(TestContext.bytes(key), lab.shards()))
                 .distinct()
                 .toArray();
     }

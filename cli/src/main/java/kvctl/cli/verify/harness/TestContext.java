@@ -131,7 +131,7 @@ public final class TestContext {
         journal.figures().bound(key, mostMs);
         count(key, ms);
         if (ms > mostMs) {
-            throw late(figure + " within " + Durations.text(mostMs), Durations.text(ms));
+            throw late(figure + " within " + Durations.format(mostMs), Durations.format(ms));
         }
     }
 
@@ -461,7 +461,7 @@ public final class TestContext {
     byte[] key(int shardId, String word) {
         for (int i = 0; ; i++) {
             byte[] key = bytes(prefix + name + ":{" + i + "}" + word);
-            if (Shards.of(key, shards()) == shardId) {
+            if (Shards.forKey(key, shards()) == shardId) {
                 return key;
             }
         }
@@ -620,7 +620,7 @@ public final class TestContext {
         expect(
                 up,
                 GroupFixture.list(nodes) + " to respond after the start",
-                "no response in " + Durations.text(lenient(START_MS)));
+                "no response in " + Durations.format(lenient(START_MS)));
         dead.removeAll(nodes);
         for (FaultHandle lossy : troubles) {
             // Delay and drop faults are held by the sending node and are lost when its process exits.
@@ -629,7 +629,7 @@ public final class TestContext {
                 inject(lossy);
             }
         }
-        say("start %s: ready after %s", GroupFixture.list(nodes), Durations.text(msSince(fromNs)));
+        say("start %s: ready after %s", GroupFixture.list(nodes), Durations.format(msSince(fromNs)));
     }
 
     /** Waits until every replica of every node knows its leader. */
@@ -640,7 +640,7 @@ public final class TestContext {
                     return nodes().stream().allMatch(seen::joined);
                 },
                 lenient(START_MS));
-        expect(joined, "a leader for every replica", "not within " + Durations.text(lenient(START_MS)));
+        expect(joined, "a leader for every replica", "not within " + Durations.format(lenient(START_MS)));
     }
 
     public Set<String> dead() {

@@ -90,7 +90,8 @@ public final class Demos {
         Configuration now = lab.controller().configuration(0);
         for (int i = 1; i < KEYS; i++) {
             String name = "demo:city" + (i == 1 ? "" : i);
-            Configuration.Group group = now.group(now.shardGroups()[Shards.of(TestContext.bytes(name), lab.shards())]);
+            Configuration.Group group =
+                    now.group(now.shardGroups()[Shards.forKey(TestContext.bytes(name), lab.shards())]);
             if (group != null
                     && group.nodeIds().size() >= Requirements.LEAST
                     && lab.get(TestContext.bytes(name)) == null) {
@@ -117,7 +118,7 @@ public final class Demos {
         FaultHandle cut = team.isolate(List.of(follower), ": its group can't reach it, but clients can");
         put(NEW);
         Result old = ask(somebody, there);
-        String heard = Durations.text(old.relaxed().heardMs());
+        String heard = Durations.format(old.relaxed().heardMs());
         told("get " + key + " --read stale --from " + follower, old, "up to " + heard + " old");
         lab.expect(OLD.equals(text(old)), OLD + " from " + follower, text(old));
         read(Reads.LINEARIZABLE, "get " + key, NEW, "asked a majority");

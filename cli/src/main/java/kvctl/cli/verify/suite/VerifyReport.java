@@ -110,7 +110,7 @@ public final class VerifyReport implements RunListener, AutoCloseable {
         };
         String figures = outcome.figures().text();
         String behind = outcome.reason() != null ? outcome.reason() : figures;
-        String time = outcome.ms() == 0 ? "" : "  " + Durations.text(outcome.ms());
+        String time = outcome.ms() == 0 ? "" : "  " + Durations.format(outcome.ms());
         line(console.paint(ink, outcome.kind().name()) + "  "
                 + outcome.scenario().fullName() + time + (behind.isEmpty() ? "" : "  " + behind));
         if (outcome.failure() != null) {
@@ -154,7 +154,7 @@ public final class VerifyReport implements RunListener, AutoCloseable {
                 count(CaseOutcome.Kind.PASS),
                 count(CaseOutcome.Kind.FAIL),
                 count(CaseOutcome.Kind.SKIP),
-                Durations.text(ms),
+                Durations.format(ms),
                 seed));
         Map<String, List<String>> skipped = new TreeMap<>();
         outcomes.stream()

@@ -112,7 +112,7 @@ public final class SystemUnderTest implements AutoCloseable {
      */
     public boolean isUntold() {
         return map.isOfPrograms()
-                && shell.connection().view(map).quorum(map.groups().get(0)).isUntold();
+                && shell.connection().view(map).quorum(map.groups().get(0)).rolesUnknown();
     }
 
     /**

@@ -178,18 +178,18 @@ final class TransactionsTest extends AtFakeNode {
     @Test
     void longestTtlSurvivesExportAndImport() throws IOException {
         Path file = dir.resolve("keys");
-        Files.writeString(file, "key,value,ttl_ms\na,1," + Limits.TTL_MAX_MS + "\n");
+        Files.writeString(file, "key,value,ttl_ms\na,1," + Limits.MAX_TTL_MS + "\n");
         out("import " + file);
         String exported = out("export -o csv");
-        assertThat(exported).endsWith(Limits.TTL_MAX_MS + "\n");
+        assertThat(exported).endsWith(Limits.MAX_TTL_MS + "\n");
         for (String format : List.of("tsv", "csv", "json", "ndjson")) {
             Files.writeString(file, out("export -o " + format));
             out("delete a");
             out("import " + file);
             assertThat(kv.err()).isEqualTo("1 key written.\n");
-            assertThat(out("export")).as(format).endsWith(Limits.TTL_MAX_MS + "\n");
+            assertThat(out("export")).as(format).endsWith(Limits.MAX_TTL_MS + "\n");
         }
-        for (String tooLong : List.of(Long.toString(Limits.TTL_MAX_MS + 1), "9".repeat(30))) {
+        for (String tooLong : List.of(Long.toString(Limits.MAX_TTL_MS + 1), "9".repeat(30))) {
             Files.writeString(file, "key,value,ttl_ms\na,1," + tooLong + "\n");
             assertThat(error(2, "import " + file)).contains(":2:1: ttl_ms is ", "the limit is");
         }

@@ -175,7 +175,7 @@ class BundleTest {
         assertThat(pod.path("volumes").findValuesAsText("key"))
                 .isNotEmpty()
                 .allMatch(key -> manifests.contains("\n  " + key + ": "));
-        assertThat(pod.at("/containers/0/image").asText()).isEqualTo("kvctl:" + Build.THIS.number());
+        assertThat(pod.at("/containers/0/image").asText()).isEqualTo("kvctl:" + Build.CURRENT.version());
         assertThat(pod.at("/containers/0/imagePullPolicy").asText()).isEqualTo("IfNotPresent");
     }
 

@@ -326,7 +326,7 @@ final class ShardCommandsTest extends AtFakeNode {
 
     @Test
     void keysAreLocatedWithoutReadingThem() {
-        int shard = Shards.of(Bytes.of("city"), 4);
+        int shard = Shards.forKey(Bytes.of("city"), 4);
         String group = shard < 2 ? "g1" : "g2";
         assertRun(
                 0,

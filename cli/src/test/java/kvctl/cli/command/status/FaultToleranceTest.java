@@ -37,7 +37,7 @@ final class FaultToleranceTest {
     @Test
     void nodesThatAreCutFromEachOtherAreNoMajority() {
         FaultTolerance cut = with(new Fault.Cut(1, 2), new Fault.Cut(1, 3), new Fault.Cut(3, 2));
-        assertThat(cut.quorum().spare()).isEqualTo(-1);
+        assertThat(cut.quorum().tolerableFailures()).isEqualTo(-1);
         assertThat(FaultTolerance.sentences(List.of(cut)))
                 .containsExactly("g1 has no majority, so writes wait; active fault: f1 (partition n1 n2 n3). "
                         + "'kvctl faults' lists it, 'kvctl heal' ends it.");

@@ -49,9 +49,9 @@ final class LargeTextTest extends AtFakeNode {
                 byte[] sequence = {(byte) first, (byte) second, (byte) 0x80, (byte) 0x80, (byte) 0xff};
                 int length = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
                 byte[] character = Arrays.copyOf(sequence, length);
-                assertThat(Bytes.text(sequence).startsWith(new String(character, UTF_8)))
+                assertThat(Bytes.toText(sequence).startsWith(new String(character, UTF_8)))
                         .as("%x %x", first, second)
-                        .isEqualTo(Bytes.utf8OrNull(character) != null);
+                        .isEqualTo(Bytes.decodeUtf8OrNull(character) != null);
             }
         }
     }

@@ -188,20 +188,20 @@ final class OutputTest {
     @Test
     void terminalDoesNotObeyStoredValues() {
         byte[] attack = Bytes.of("a\u001b[2Jb\u202ec\u0085");
-        assertThat(Bytes.shown(attack, true)).isEqualTo("a\\x1b[2Jb\\xe2\\x80\\xaec\\xc2\\x85");
-        assertThat(Bytes.shown(Bytes.of("né 東\n"), true)).isEqualTo("né 東\n");
+        assertThat(Bytes.toPrintable(attack, true)).isEqualTo("a\\x1b[2Jb\\xe2\\x80\\xaec\\xc2\\x85");
+        assertThat(Bytes.toPrintable(Bytes.of("né 東\n"), true)).isEqualTo("né 東\n");
     }
 
     @Test
     void sizesAndDurationsAreShort() {
-        assertThat(SizeText.of(512)).isEqualTo("512 B");
-        assertThat(SizeText.of(4 << 20)).isEqualTo("4 MiB");
-        assertThat(SizeText.of(9_646_899)).isEqualTo("9.2 MiB");
+        assertThat(SizeText.format(512)).isEqualTo("512 B");
+        assertThat(SizeText.format(4 << 20)).isEqualTo("4 MiB");
+        assertThat(SizeText.format(9_646_899)).isEqualTo("9.2 MiB");
         assertThat(Durations.parseMs("500ms")).isEqualTo(500);
         assertThat(Durations.parseMs("1.5s")).isEqualTo(1_500);
         assertThat(Durations.parseMs("2")).isEqualTo(2_000);
         assertThat(Durations.parseMs("3m")).isEqualTo(180_000);
-        assertThat(Durations.text(2_040)).isEqualTo("2.0 s");
+        assertThat(Durations.format(2_040)).isEqualTo("2.0 s");
         for (String bad : List.of("", "s", "-1s", "1x", "1..2s", "99999h", "1e9")) {
             assertThatThrownBy(() -> Durations.parseMs(bad)).as(bad).isInstanceOf(UserException.class);
         }

@@ -94,7 +94,7 @@ final class TokenizerTest {
                 String alphabet = "ab '\"\\#|\n\tx-=$!{}é€😀\u0000\u00ff";
                 if (random.nextBoolean()) {
                     random.nextBytes(bytes);
-                    words.add(Bytes.text(bytes));
+                    words.add(Bytes.toText(bytes));
                 } else {
                     StringBuilder word = new StringBuilder();
                     for (int c = 0; c < bytes.length; c++) {
@@ -137,7 +137,7 @@ final class TokenizerTest {
             SplittableRandom random = new SplittableRandom(seed);
             byte[] bytes = new byte[random.nextInt(0, 12)];
             random.nextBytes(bytes);
-            assertThat(Bytes.of(Bytes.text(bytes))).as("seed %d", seed).isEqualTo(bytes);
+            assertThat(Bytes.of(Bytes.toText(bytes))).as("seed %d", seed).isEqualTo(bytes);
         }
     }
 

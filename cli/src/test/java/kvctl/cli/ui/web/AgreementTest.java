@@ -182,7 +182,7 @@ final class AgreementTest {
      */
     private static void isDrawnAsItIs(String figure, ClusterView view) {
         ClusterView.Node node = view.node(figure.charAt(1) - '0');
-        int followers = view.quorum(view.map().group("g1")).together() - 1;
+        int followers = view.quorum(view.map().group("g1")).connectedVoters() - 1;
         if (!node.isUp()) {
             assertThat(figure).endsWith(": down, not running");
         } else if (node.equals(view.leader(1))) {

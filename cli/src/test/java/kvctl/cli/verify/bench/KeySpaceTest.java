@@ -139,7 +139,7 @@ final class KeySpaceTest {
     }
 
     private static int shard(String key) {
-        return Shards.of(key.getBytes(UTF_8), SHARDS);
+        return Shards.forKey(key.getBytes(UTF_8), SHARDS);
     }
 
     private static List<String> texts(Plan.Data data) {

@@ -47,7 +47,7 @@ record HttpDialect(HttpPaths paths) implements Dialect {
 
     @Override
     public void equip(ChannelPipeline pipeline) {
-        pipeline.addLast(new HttpClientCodec(), new HttpObjectAggregator(Limits.VALUE_MAX_BYTES));
+        pipeline.addLast(new HttpClientCodec(), new HttpObjectAggregator(Limits.MAX_VALUE_BYTES));
     }
 
     private String form(Request request) {

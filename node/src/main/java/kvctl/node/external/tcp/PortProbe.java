@@ -35,7 +35,7 @@ final class PortProbe {
      * only on Linux.
      */
     static Optional<Integer> exposedPort(Process process, int ownPort) {
-        Map<String, Integer> exposed = PortOwner.exposed();
+        Map<String, Integer> exposed = PortOwner.findExposedPorts();
         if (exposed.isEmpty() || exposed.containsValue(ownPort)) {
             return exposed.isEmpty() ? Optional.empty() : Optional.of(ownPort);
         }

@@ -109,7 +109,7 @@ public final class TcpProgramDriver implements ProgramDriver {
                 return objection;
             } else if (RealClock.nowMs() > endMs) {
                 return "%s accepts no connection after %s. It must listen on %s, port %d, which its command gets as {port}."
-                        .formatted(actor.name(), Durations.text(limitMs), ProgramPorts.HOST, address.getPort());
+                        .formatted(actor.name(), Durations.format(limitMs), ProgramPorts.HOST, address.getPort());
             }
         }
         String objection = objection(actor);
@@ -237,7 +237,8 @@ public final class TcpProgramDriver implements ProgramDriver {
                     text.formatted(node, request.op().word(), dialect.name()));
             return Answers.UNFIT;
         }
-        String tooLarge = response instanceof Response.Value value ? Limits.valueProblem(value.value().length) : null;
+        String tooLarge =
+                response instanceof Response.Value value ? Limits.validateValueSize(value.value().length) : null;
         return tooLarge == null ? response : new Response.Refused(Code.BAD_REQUEST, tooLarge, 0);
     }
 

@@ -67,7 +67,7 @@ public final class CommandText {
     private static String of(Txn.Write write) {
         String key = shown(write.key(), KEY_BYTES);
         String value = shown(write.value(), VALUE_BYTES);
-        String lifetime = write.number() > 0 ? " for " + Durations.text(write.number()) : "";
+        String lifetime = write.number() > 0 ? " for " + Durations.format(write.number()) : "";
         return switch (write.action()) {
             case PUT -> key + "=" + value + lifetime;
             case APPEND -> key + "+=" + value;
@@ -80,12 +80,12 @@ public final class CommandText {
 
     private static String shown(byte[] bytes, int most) {
         if (bytes.length <= most) {
-            return Bytes.shown(bytes, false);
+            return Bytes.toPrintable(bytes, false);
         }
         int end = most;
         while (end > most - 3 && (bytes[end] & 0xc0) == 0x80) { // Do not cut in the middle of a UTF-8 character.
             end--;
         }
-        return Bytes.shown(Arrays.copyOf(bytes, end), false) + "…";
+        return Bytes.toPrintable(Arrays.copyOf(bytes, end), false) + "…";
     }
 }

@@ -73,7 +73,7 @@ public record MoveCommand(Op op, int shardId, long number, int peerGroupId, Shar
         try {
             BytesReader in = new BytesReader(bytes);
             Op op = OPS[in.u8() - FIRST_CODE];
-            int shardId = in.varint(Limits.SHARDS_MAX - 1);
+            int shardId = in.varint(Limits.MAX_SHARDS - 1);
             long number = in.varint();
             int peerGroupId = op == Op.COPY || op == Op.INSTALL ? in.varint(Integer.MAX_VALUE) : 0;
             ShardChunk chunk = op == Op.INSTALL ? ShardChunk.read(in) : null;

@@ -44,7 +44,7 @@ public record RestoreCommand(
     public static byte[] encode(Request.Restore restore, int shards, long stampMs) {
         String problem = DeduplicatedCommand.isSane(restore.tag())
                         && restore.version() >= 0
-                        && restore.version() <= Limits.RESTORED_VERSION_MAX
+                        && restore.version() <= Limits.MAX_RESTORED_VERSION
                 ? null
                 : "its tag or version makes no sense";
         long bytes = 0;
@@ -52,8 +52,8 @@ public record RestoreCommand(
             problem = problem == null ? problem(restore, row, shards) : problem;
             bytes += row.key().length + row.value().length + ROW_BYTES;
         }
-        if (problem == null && bytes > Limits.ENTRY_MAX_BYTES) {
-            problem = "it has " + bytes + " bytes; the limit is " + Limits.ENTRY_MAX_BYTES;
+        if (problem == null && bytes > Limits.MAX_ENTRY_BYTES) {
+            problem = "it has " + bytes + " bytes; the limit is " + Limits.MAX_ENTRY_BYTES;
         }
         if (problem != null) {
             throw new IllegalArgumentException("Shard " + restore.shardId() + " can't be restored: " + problem + ".");
@@ -74,11 +74,11 @@ public record RestoreCommand(
     }
 
     private static String problem(Request.Restore restore, Response.Row row, int shards) {
-        if (Limits.problem(row.key(), row.value()) != null || Limits.ttlProblem(row.ttlMs()) != null) {
+        if (Limits.validateWrite(row.key(), row.value()) != null || Limits.validateTtl(row.ttlMs()) != null) {
             return "a key, value or time to live is over its limit";
         }
-        if (Shards.of(row.key(), shards) != restore.shardId()) {
-            return "a key belongs to shard " + Shards.of(row.key(), shards);
+        if (Shards.forKey(row.key(), shards) != restore.shardId()) {
+            return "a key belongs to shard " + Shards.forKey(row.key(), shards);
         }
         return row.version() >= 1 && row.version() <= restore.version() ? null : "a key's version is above the shard's";
     }
@@ -92,7 +92,7 @@ public record RestoreCommand(
     public static RestoreCommand decode(byte[] bytes) {
         try {
             BytesReader in = new BytesReader(bytes, 1, bytes.length);
-            int shardId = in.varint(Limits.SHARDS_MAX - 1);
+            int shardId = in.varint(Limits.MAX_SHARDS - 1);
             Request.Tag tag = DeduplicatedCommand.readTag(in);
             long version = in.varint();
             boolean withTtls = bytes[0] != LEGACY_CODE;

@@ -80,7 +80,7 @@ public record ShardChunk(
      *     and request it again
      */
     public static ShardChunk read(BytesReader in) throws ProtocolException {
-        int shardId = in.varint(Limits.SHARDS_MAX - 1);
+        int shardId = in.varint(Limits.MAX_SHARDS - 1);
         long number = in.varint();
         byte[] before = in.bytes();
         byte[] after = in.bytes();

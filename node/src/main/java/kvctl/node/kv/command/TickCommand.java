@@ -38,7 +38,7 @@ public record TickCommand(int shardId, long stampMs, int mostRows) {
         try {
             BytesReader in = new BytesReader(bytes, 1, bytes.length);
             TickCommand tick =
-                    new TickCommand(in.varint(Limits.SHARDS_MAX - 1), in.varint(), in.varint(Integer.MAX_VALUE));
+                    new TickCommand(in.varint(Limits.MAX_SHARDS - 1), in.varint(), in.varint(Integer.MAX_VALUE));
             in.end();
             return tick;
         } catch (ProtocolException e) {

@@ -49,7 +49,7 @@ public record TxnCommand(int shardId, Request.Tag tag, long stampMs, Txn txn) im
         try {
             BytesReader in = new BytesReader(bytes, 1, bytes.length);
             TxnCommand command = new TxnCommand(
-                    in.varint(Limits.SHARDS_MAX - 1), DeduplicatedCommand.readTag(in), in.varint(), Txn.read(in));
+                    in.varint(Limits.MAX_SHARDS - 1), DeduplicatedCommand.readTag(in), in.varint(), Txn.read(in));
             in.end();
             return command;
         } catch (ProtocolException e) {

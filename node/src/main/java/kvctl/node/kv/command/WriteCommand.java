@@ -62,7 +62,7 @@ public record WriteCommand(int shardId, Request.Write write) implements Deduplic
         if (op == null) {
             throw new ProtocolException("unknown operation " + code);
         }
-        int shardId = in.varint(Limits.SHARDS_MAX - 1);
+        int shardId = in.varint(Limits.MAX_SHARDS - 1);
         Request.Tag tag = DeduplicatedCommand.readTag(in);
         byte[] key = in.bytes();
         long expectedVersion = op.hasVersion() ? in.varint() : 0;

@@ -57,7 +57,7 @@ final class ExpiryCommands {
             long now = draft.dateMs();
             try {
                 long date = Math.addExact(Math.multiplyExact(KeyCommands.whole(word), ms), isDate ? 0 : now);
-                return date <= now ? 0 : Math.min(date - now, Limits.TTL_MAX_MS);
+                return date <= now ? 0 : Math.min(date - now, Limits.MAX_TTL_MS);
             } catch (ArithmeticException e) {
                 throw invalid(verb);
             }

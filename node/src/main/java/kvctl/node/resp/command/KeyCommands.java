@@ -139,7 +139,7 @@ final class KeyCommands {
     }
 
     private static void fit(long at, int bytes) {
-        if (at > Limits.VALUE_MAX_BYTES - bytes) {
+        if (at > Limits.MAX_VALUE_BYTES - bytes) {
             throw new RedisCommandException("ERR string exceeds maximum allowed size (4 MiB)");
         }
     }

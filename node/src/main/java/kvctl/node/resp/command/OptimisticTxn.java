@@ -22,13 +22,13 @@ import kvctl.protocol.Txn.Write;
  */
 public final class OptimisticTxn {
     static final String TOO_MANY =
-            "ERR a transaction can have " + Limits.TXN_STEPS_MAX + " keys at most: nothing was written";
+            "ERR a transaction can have " + Limits.MAX_TXN_STEPS + " keys at most: nothing was written";
 
     /**
      * Limit on the total size of the values that the commands of one attempt create or return, because the event loop
      * copies them (HAZARDS A1).
      */
-    private static final long WORK_MAX_BYTES = 16L * Limits.VALUE_MAX_BYTES;
+    private static final long WORK_MAX_BYTES = 16L * Limits.MAX_VALUE_BYTES;
 
     private final Map<Key, Found> fetched;
     private final int shards;
@@ -226,7 +226,7 @@ public final class OptimisticTxn {
      */
     boolean holds(Condition test) {
         byte[] key = test.key();
-        int most = wrongGuess < 0 ? Limits.TXN_STEPS_MAX : wrongGuess + 1;
+        int most = wrongGuess < 0 ? Limits.MAX_TXN_STEPS : wrongGuess + 1;
         if (mayLeaveToShard(key) && guesses.size() < most) {
             guesses.add(test);
             return guesses.size() - 1 != wrongGuess;
@@ -329,7 +329,7 @@ public final class OptimisticTxn {
 
     private Key name(byte[] key) {
         if (key != firstKey) {
-            String problem = Limits.keyProblem(key);
+            String problem = Limits.validateKey(key);
             if (problem != null) {
                 throw refuse("ERR " + problem);
             }
@@ -354,7 +354,7 @@ public final class OptimisticTxn {
     }
 
     private void limit(int keys) {
-        if (keys > Limits.TXN_STEPS_MAX) {
+        if (keys > Limits.MAX_TXN_STEPS) {
             throw refuse(TOO_MANY);
         }
     }

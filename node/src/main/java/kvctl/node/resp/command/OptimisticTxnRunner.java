@@ -34,7 +34,7 @@ public final class OptimisticTxnRunner {
     public static final int AT_A_TIME = 64;
 
     /** Limit on the total size of the values that one command may read. It equals the maximum size of a command. */
-    public static final int VALUES_MAX_BYTES = 2 * Limits.VALUE_MAX_BYTES;
+    public static final int VALUES_MAX_BYTES = 2 * Limits.MAX_VALUE_BYTES;
 
     private static final int TRIES = 100;
 
@@ -113,7 +113,7 @@ public final class OptimisticTxnRunner {
     }
 
     private CompletableFuture<Reply> fetch(Set<Key> names) {
-        if (fetched.size() + names.size() > Limits.TXN_STEPS_MAX) {
+        if (fetched.size() + names.size() > Limits.MAX_TXN_STEPS) {
             return completedFuture(Reply.error(OptimisticTxn.TOO_MANY));
         }
         List<Key> all = List.copyOf(names);

@@ -38,7 +38,7 @@ final class CommandTextTest {
     void anyBytesGiveAShortTextThatATerminalDoesNotObey() {
         Random random = new Random(1);
         for (int i = 0; i < 2000; i++) {
-            byte[] key = new byte[1 + random.nextInt(Limits.KEY_MAX_BYTES)];
+            byte[] key = new byte[1 + random.nextInt(Limits.MAX_KEY_BYTES)];
             byte[] value = new byte[random.nextInt(1 << random.nextInt(14))];
             random.nextBytes(key);
             random.nextBytes(value);

@@ -8,15 +8,15 @@ import java.net.URLClassLoader;
 import org.junit.jupiter.api.Test;
 
 /** Checks that the client runs without any third-party libraries on the class path. */
-class ClientAloneTest {
+class ClientDependenciesTest {
     /**
      * Short-lived CLI commands must not load Netty, so this test runs the client in a class loader that cannot find it.
      */
     @Test
-    void theClientWorksWithoutNetty() throws Exception {
-        ToyCluster cluster = new ToyCluster(4, 1);
-        URL[] path = {placeOf(KvClient.class)};
-        try (ToyNode node = new ToyNode(cluster, 1, 0);
+    void clientWorksWithoutNetty() throws Exception {
+        FakeCluster cluster = new FakeCluster(4, 1);
+        URL[] path = {codeSourceOf(KvClient.class)};
+        try (FakeSocketNode node = new FakeSocketNode(cluster, 1, 0);
                 URLClassLoader loader = new URLClassLoader(path, ClassLoader.getPlatformClassLoader())) {
             cluster.ports.put(1, node.port());
             Class<?> type = loader.loadClass("kvctl.client.KvClient");
@@ -29,7 +29,7 @@ class ClientAloneTest {
         }
     }
 
-    private static URL placeOf(Class<?> type) {
+    private static URL codeSourceOf(Class<?> type) {
         return type.getProtectionDomain().getCodeSource().getLocation();
     }
 }

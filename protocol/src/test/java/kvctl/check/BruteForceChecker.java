@@ -12,20 +12,20 @@ import java.util.TreeSet;
  * its register always has one concrete value and version, and if a write's version was not reported, it tries every
  * version that could affect the result.
  */
-final class BruteForce {
-    private record State(int taken, String value, long version) {}
+final class BruteForceChecker {
+    private record State(int linearized, String value, long version) {}
 
     private final List<Operation> operations;
-    private final Set<State> hopeless = new HashSet<>();
+    private final Set<State> deadEnds = new HashSet<>();
 
     /** All versions that a response reported or a CAS expected. */
-    private final TreeSet<Long> mentioned = new TreeSet<>();
+    private final TreeSet<Long> mentionedVersions = new TreeSet<>();
 
-    private BruteForce(List<Operation> operations) {
+    private BruteForceChecker(List<Operation> operations) {
         this.operations = operations;
         for (Operation op : operations) {
-            mentioned.add(op.version());
-            mentioned.add(op.call().expectedVersion());
+            mentionedVersions.add(op.version());
+            mentionedVersions.add(op.call().expectedVersion());
         }
     }
 
@@ -34,67 +34,68 @@ final class BruteForce {
      *
      * @param operations at most about ten operations, excluding failed operations and reads with an unknown outcome
      */
-    static boolean explains(List<Operation> operations) {
-        return new BruteForce(operations).explainedFrom(new State(0, null, 0));
+    static boolean isLinearizable(List<Operation> operations) {
+        return new BruteForceChecker(operations).isLinearizableFrom(new State(0, null, 0));
     }
 
-    private boolean explainedFrom(State state) {
-        if (hopeless.contains(state)) {
+    private boolean isLinearizableFrom(State state) {
+        if (deadEnds.contains(state)) {
             return false;
         }
         boolean allDone = true;
         for (int i = 0; i < operations.size(); i++) {
-            if ((state.taken & 1 << i) != 0) {
+            if ((state.linearized & 1 << i) != 0) {
                 continue;
             }
             allDone &= operations.get(i).outcome() != Operation.Outcome.DONE;
-            if (mayBeNext(i, state.taken) && explainedAfter(i, state)) {
+            if (mayBeNext(i, state.linearized) && isLinearizableWithNext(i, state)) {
                 return true;
             }
         }
         if (!allDone) {
-            hopeless.add(state);
+            deadEnds.add(state);
         }
         return allDone;
     }
 
-    private boolean mayBeNext(int next, int taken) {
+    private boolean mayBeNext(int next, int linearized) {
         for (int i = 0; i < operations.size(); i++) {
             Operation other = operations.get(i);
-            boolean waits = (taken & 1 << i) == 0 && other.outcome() == Operation.Outcome.DONE;
-            if (waits && other.endNs() < operations.get(next).startNs()) {
+            boolean isRemaining = (linearized & 1 << i) == 0 && other.outcome() == Operation.Outcome.DONE;
+            if (isRemaining && other.endNs() < operations.get(next).startNs()) {
                 return false;
             }
         }
         return true;
     }
 
-    private boolean explainedAfter(int next, State state) {
+    private boolean isLinearizableWithNext(int next, State state) {
         Operation op = operations.get(next);
-        int taken = state.taken | 1 << next;
-        long present = state.value == null ? 0 : state.version;
-        boolean told = op.version() != Operation.NOT_TOLD;
-        boolean answered = op.outcome() == Operation.Outcome.DONE;
-        boolean effective = happens(op, state.value, present);
-        if (answered && effective != op.effective()) {
+        int linearized = state.linearized | 1 << next;
+        long currentVersion = state.value == null ? 0 : state.version;
+        boolean hasVersion = op.version() != Operation.NOT_TOLD;
+        boolean completed = op.outcome() == Operation.Outcome.DONE;
+        boolean effective = takesEffect(op, state.value, currentVersion);
+        if (completed && effective != op.effective()) {
             return false;
         }
         if (!effective) {
             boolean same = op.kind() != Operation.Kind.GET || Objects.equals(op.value(), state.value);
-            return (!answered || same && (!told || op.version() == present))
-                    && explainedFrom(new State(taken, state.value, state.version));
+            return (!completed || same && (!hasVersion || op.version() == currentVersion))
+                    && isLinearizableFrom(new State(linearized, state.value, state.version));
         }
         String value = switch (op.kind()) {
             case APPEND -> state.value == null ? op.argument() : state.value + op.argument();
             case DELETE -> null;
             default -> op.argument();
         };
-        Set<Long> versions = answered && told ? Set.of(op.version()) : versionsAfter(state.version);
+        Set<Long> versions = completed && hasVersion ? Set.of(op.version()) : candidateVersionsAfter(state.version);
         return versions.stream()
-                .anyMatch(version -> version > state.version && explainedFrom(new State(taken, value, version)));
+                .anyMatch(version ->
+                        version > state.version && isLinearizableFrom(new State(linearized, value, version)));
     }
 
-    private static boolean happens(Operation op, String value, long present) {
+    private static boolean takesEffect(Operation op, String value, long currentVersion) {
         return switch (op.kind()) {
             case GET -> false;
             case PUT, APPEND -> true;
@@ -102,14 +103,14 @@ final class BruteForce {
             case CAS ->
                 op.call().expectedValue() != null
                         ? op.call().expectedValue().equals(value)
-                        : op.call().expectedVersion() == present;
+                        : op.call().expectedVersion() == currentVersion;
         };
     }
 
-    private Set<Long> versionsAfter(long version) {
-        TreeSet<Long> versions = new TreeSet<>(mentioned.tailSet(version + 1));
+    private Set<Long> candidateVersionsAfter(long version) {
+        TreeSet<Long> versions = new TreeSet<>(mentionedVersions.tailSet(version + 1));
         long unmentioned = version + 1;
-        while (mentioned.contains(unmentioned)) {
+        while (mentionedVersions.contains(unmentioned)) {
             unmentioned++;
         }
         versions.add(unmentioned);

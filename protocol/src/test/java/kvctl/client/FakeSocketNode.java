@@ -18,38 +18,38 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
 
 /** A fake node that serves requests from a {@link FakeCluster} over real sockets, with one thread per connection. */
-final class ToyNode implements AutoCloseable {
+final class FakeSocketNode implements AutoCloseable {
     final int nodeId;
     final ServerSocket server;
-    private final ToyCluster cluster;
+    private final FakeCluster cluster;
     private final List<Socket> sockets = new CopyOnWriteArrayList<>();
     private final Thread acceptor;
 
-    ToyNode(ToyCluster cluster, int nodeId, int port) throws IOException {
+    FakeSocketNode(FakeCluster cluster, int nodeId, int port) throws IOException {
         this.cluster = cluster;
         this.nodeId = nodeId;
         this.server = new ServerSocket(port, 50, InetAddress.getLoopbackAddress());
-        acceptor = start(this::accept);
+        acceptor = startDaemonThread(this::acceptConnections);
     }
 
     int port() {
         return server.getLocalPort();
     }
 
-    private static Thread start(Runnable body) {
+    private static Thread startDaemonThread(Runnable body) {
         Thread thread = new Thread(body, "toy-node");
         thread.setDaemon(true);
         thread.start();
         return thread;
     }
 
-    private void accept() {
+    private void acceptConnections() {
         try {
             while (true) {
                 Socket socket = server.accept();
                 socket.setTcpNoDelay(true);
                 sockets.add(socket);
-                start(() -> serve(socket));
+                startDaemonThread(() -> serve(socket));
             }
         } catch (IOException closed) {
             // The test is over, or the node was stopped on purpose.
@@ -60,42 +60,42 @@ final class ToyNode implements AutoCloseable {
         try (socket) {
             DataInputStream in = new DataInputStream(new BufferedInputStream(socket.getInputStream(), 1 << 16));
             OutputStream out = socket.getOutputStream();
-            BytesWriter answers = new BytesWriter();
+            BytesWriter responses = new BytesWriter();
             while (true) {
-                if (in.available() == 0 && answers.size() > 0) {
-                    out.write(answers.array(), 0, answers.size());
-                    answers.truncate(0);
+                if (in.available() == 0 && responses.size() > 0) {
+                    out.write(responses.array(), 0, responses.size());
+                    responses.truncate(0);
                 }
                 byte[] header = in.readNBytes(8);
                 if (header.length < 8) {
                     return;
                 }
-                int length = Frames.bodyLength(header, 0, Limits.FRAME_MAX_BYTES);
+                int length = Frames.readBodyLength(header, 0, Limits.MAX_FRAME_BYTES);
                 byte[] frame = java.util.Arrays.copyOf(header, 8 + length);
                 in.readFully(frame, 8, length);
-                answer(answers, Frames.read(frame, 8, length));
+                handleFrame(responses, Frames.read(frame, 8, length));
             }
         } catch (IOException | ProtocolException closed) {
             // The client has disconnected.
         }
     }
 
-    private void answer(BytesWriter answers, Frame frame) {
+    private void handleFrame(BytesWriter responses, Frame frame) {
         if (frame instanceof Hello hello) {
             HelloReply reply = hello.clusterId().isEmpty() || hello.clusterId().equals("toy")
                     ? new HelloReply.Accepted(1, "toy", nodeId, "n" + nodeId, 1, cluster.map(nodeId))
                     : new HelloReply.Refused(
                             HelloReply.Code.WRONG_CLUSTER, "this is cluster toy, not " + hello.clusterId());
-            Frames.write(answers, reply);
+            Frames.write(responses, reply);
         } else if (frame instanceof Frame.Ask ask) {
-            var response = cluster.answer(nodeId, ask.request());
+            var response = cluster.handleRequest(nodeId, ask.request());
             if (response != null) {
-                Frames.write(answers, new Frame.Answer(ask.correlationId(), response));
+                Frames.write(responses, new Frame.Answer(ask.correlationId(), response));
             }
         }
     }
 
-    void cutConnections() throws IOException {
+    void closeConnections() throws IOException {
         for (Socket socket : sockets) {
             socket.close();
         }
@@ -110,6 +110,6 @@ final class ToyNode implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
-        cutConnections();
+        closeConnections();
     }
 }

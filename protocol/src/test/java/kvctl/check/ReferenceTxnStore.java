@@ -17,23 +17,23 @@ import kvctl.protocol.Txn.Write;
  * generates histories by executing operations, and checks small histories by trying every order of operations and
  * expirations. Its clock is exact.
  */
-final class TxnStore {
+final class ReferenceTxnStore {
     static final long MS = 1_000_000;
 
     private static final List<String> KEYS = List.of("{t}a", "{t}b");
-    private static final long ANY = -1;
+    private static final long UNKNOWN_VERSION = -1;
 
     /**
      * The stored state of one key.
      *
      * @param expiryNs the expiry time, or 0 if the key has no TTL
      */
-    private record Row(String value, long version, long endNs) {}
+    private record Row(String value, long version, long expiryNs) {}
 
     private final Map<String, Row> rows;
     private long version;
 
-    private TxnStore(Map<String, Row> rows, long version) {
+    private ReferenceTxnStore(Map<String, Row> rows, long version) {
         this.rows = new HashMap<>(rows);
         this.version = version;
     }
@@ -42,20 +42,20 @@ final class TxnStore {
      * Generates a history of overlapping operations that take effect 2 ms apart. On average one in {@code oneUnknownIn}
      * has an unknown outcome, and half of those have no effect.
      */
-    static List<TxnOperation> history(int seed, int count, int oneUnknownIn) {
+    static List<TxnOperation> generateHistory(int seed, int count, int oneUnknownIn) {
         Random random = new Random(seed * 7919L);
-        TxnStore store = new TxnStore(Map.of(), 0);
+        ReferenceTxnStore store = new ReferenceTxnStore(Map.of(), 0);
         List<TxnOperation> history = new ArrayList<>();
         for (int i = 0; i < count; i++) {
             long nowNs = (100 + 2L * i) * MS;
-            store.rows.values().removeIf(row -> row.endNs != 0 && row.endNs <= nowNs && random.nextBoolean());
+            store.rows.values().removeIf(row -> row.expiryNs != 0 && row.expiryNs <= nowNs && random.nextBoolean());
             String key = KEYS.get(random.nextInt(2));
-            Txn txn = random.nextInt(3) == 0 ? null : store.draw(random, key, count > 10 ? i : random.nextInt(3));
+            Txn txn = random.nextInt(3) == 0 ? null : store.randomTxn(random, key, count > 10 ? i : random.nextInt(3));
             boolean isUnknown = random.nextInt(oneUnknownIn) == 0;
             long startNs = nowNs - random.nextInt(isUnknown ? 10 : 4) * MS;
             Answer answer = isUnknown && random.nextBoolean()
                     ? null
-                    : txn == null ? store.get(key, nowNs) : store.run(txn, nowNs, store.version + 1);
+                    : txn == null ? store.get(key, nowNs) : store.execute(txn, nowNs, store.version + 1);
             long endNs = isUnknown ? Operation.OPEN : nowNs + random.nextInt(4) * MS;
             history.add(new TxnOperation(
                     i, txn == null ? key : null, txn, startNs, endNs, isUnknown ? Answer.of(Outcome.UNKNOWN) : answer));
@@ -63,16 +63,17 @@ final class TxnStore {
         return history;
     }
 
-    private Txn draw(Random random, String name, int number) {
-        byte[] key = TxnOperation.bytes(name);
-        byte[] other = TxnOperation.bytes(KEYS.get(1 - KEYS.indexOf(name)));
-        byte[] value = TxnOperation.bytes("x" + number);
-        byte[] there = rows.containsKey(name) ? TxnOperation.bytes(rows.get(name).value) : value;
+    private Txn randomTxn(Random random, String name, int number) {
+        byte[] key = TxnOperation.toBytes(name);
+        byte[] other = TxnOperation.toBytes(KEYS.get(1 - KEYS.indexOf(name)));
+        byte[] value = TxnOperation.toBytes("x" + number);
+        byte[] currentValue = rows.containsKey(name) ? TxnOperation.toBytes(rows.get(name).value) : value;
         long ttlMs = random.nextInt(8);
         return switch (random.nextInt(6)) {
             case 0 -> Txn.when(Condition.absent(key)).then(Write.put(key, value, ttlMs));
             case 1 ->
-                Txn.when(Condition.exists(other), Condition.value(key, there)).then(Write.delete(key));
+                Txn.when(Condition.exists(other), Condition.value(key, currentValue))
+                        .then(Write.delete(key));
             case 2 -> Txn.of(Write.put(key, value, ttlMs), Write.put(other, value, ttlMs));
             case 3 -> Txn.of(Write.put(key, value), Write.incr(other, 1));
             case 4 -> Txn.of(Write.incr(key, 1 + random.nextInt(2)));
@@ -84,23 +85,23 @@ final class TxnStore {
      * Returns a copy of the history with one operation shifted in time or given a different response. The result may
      * still be linearizable.
      */
-    static List<TxnOperation> damaged(int seed, List<TxnOperation> history) {
+    static List<TxnOperation> mutate(int seed, List<TxnOperation> history) {
         Random random = new Random(seed * 104_729L);
-        List<TxnOperation> damaged = new ArrayList<>(history);
-        int place = random.nextInt(history.size());
-        TxnOperation op = history.get(place);
+        List<TxnOperation> mutated = new ArrayList<>(history);
+        int index = random.nextInt(history.size());
+        TxnOperation op = history.get(index);
         Answer answer = op.answer();
-        long byNs = random.nextBoolean() ? random.nextInt(-12, 12) * MS : 0;
-        if (byNs == 0 && op.outcome() == Outcome.READ) {
+        long shiftNs = random.nextBoolean() ? random.nextInt(-12, 12) * MS : 0;
+        if (shiftNs == 0 && op.outcome() == Outcome.READ) {
             answer = answer.value() == null ? new Answer(Outcome.READ, "x0", 1, 0) : Answer.of(Outcome.READ);
-        } else if (byNs == 0 && op.outcome() == Outcome.COMMITTED && answer.number() > 0) {
+        } else if (shiftNs == 0 && op.outcome() == Outcome.COMMITTED && answer.number() > 0) {
             answer = new Answer(Outcome.COMMITTED, null, answer.version(), answer.number() + 1);
-        } else if (byNs == 0) {
+        } else if (shiftNs == 0) {
             answer = Answer.of(op.outcome() == Outcome.COMMITTED ? Outcome.REFUSED : Outcome.FAILED);
         }
-        long endNs = op.endNs() == Operation.OPEN ? op.endNs() : op.endNs() + byNs;
-        damaged.set(place, new TxnOperation(place, op.key(), op.txn(), op.startNs() + byNs, endNs, answer));
-        return damaged;
+        long endNs = op.endNs() == Operation.OPEN ? op.endNs() : op.endNs() + shiftNs;
+        mutated.set(index, new TxnOperation(index, op.key(), op.txn(), op.startNs() + shiftNs, endNs, answer));
+        return mutated;
     }
 
     private Answer get(String key, long nowNs) {
@@ -111,10 +112,10 @@ final class TxnStore {
                         Outcome.READ,
                         row.value,
                         row.version,
-                        row.endNs == 0 ? 0 : Math.max(1, (row.endNs - nowNs) / MS));
+                        row.expiryNs == 0 ? 0 : Math.max(1, (row.expiryNs - nowNs) / MS));
     }
 
-    private Answer run(Txn txn, long nowNs, long newVersion) {
+    private Answer execute(Txn txn, long nowNs, long newVersion) {
         for (int i = 0; i < txn.conditions().size(); i++) {
             Condition condition = txn.conditions().get(i);
             Row row = rows.get(TxnOperation.text(condition.key()));
@@ -133,76 +134,79 @@ final class TxnStore {
             if (write.action() == Txn.Action.DELETE) {
                 after.remove(key);
             } else if (write.action() == Txn.Action.PUT) {
-                long endNs = write.number() < 0 ? old.endNs : write.number() == 0 ? 0 : nowNs + write.number() * MS;
-                after.put(key, new Row(TxnOperation.text(write.value()), newVersion, endNs));
+                long expiryNs =
+                        write.number() < 0 ? old.expiryNs : write.number() == 0 ? 0 : nowNs + write.number() * MS;
+                after.put(key, new Row(TxnOperation.text(write.value()), newVersion, expiryNs));
             } else if (old.value.startsWith("x")) {
                 return Answer.of(Outcome.REFUSED);
             } else {
                 sum = Long.parseLong(old.value) + write.number();
-                after.put(key, new Row("" + sum, newVersion, old.endNs));
+                after.put(key, new Row("" + sum, newVersion, old.expiryNs));
             }
         }
         rows.clear();
         rows.putAll(after);
-        version = newVersion == ANY ? version : newVersion;
+        version = newVersion == UNKNOWN_VERSION ? version : newVersion;
         return new Answer(Outcome.COMMITTED, null, newVersion, sum);
     }
 
     // --- brute force ---
 
-    static boolean explains(List<TxnOperation> history) {
-        List<TxnOperation> telling = history.stream()
+    static boolean isLinearizable(List<TxnOperation> history) {
+        List<TxnOperation> relevant = history.stream()
                 .filter(op -> op.outcome() != Outcome.FAILED && (op.txn() != null || op.outcome() != Outcome.UNKNOWN))
                 .toList();
-        return new TxnStore(Map.of(), 0).explains(telling, Long.MIN_VALUE);
+        return new ReferenceTxnStore(Map.of(), 0).canLinearize(relevant, Long.MIN_VALUE);
     }
 
     /**
      * Returns whether the remaining operations can be linearized from this state. Each step occurs as early as
      * possible, and a TTL counts from the invocation.
      */
-    private boolean explains(List<TxnOperation> left, long nowNs) {
-        if (left.stream().anyMatch(op -> op.endNs() < nowNs)) {
+    private boolean canLinearize(List<TxnOperation> remaining, long nowNs) {
+        if (remaining.stream().anyMatch(op -> op.endNs() < nowNs)) {
             return false;
         }
-        if (left.stream().allMatch(op -> op.outcome() == Outcome.UNKNOWN)) {
+        if (remaining.stream().allMatch(op -> op.outcome() == Outcome.UNKNOWN)) {
             return true;
         }
         for (Map.Entry<String, Row> row : rows.entrySet()) {
-            TxnStore next = new TxnStore(rows, version);
+            ReferenceTxnStore next = new ReferenceTxnStore(rows, version);
             next.rows.remove(row.getKey());
-            if (row.getValue().endNs != 0 && next.explains(left, Math.max(nowNs, row.getValue().endNs))) {
+            if (row.getValue().expiryNs != 0
+                    && next.canLinearize(remaining, Math.max(nowNs, row.getValue().expiryNs))) {
                 return true;
             }
         }
-        for (TxnOperation op : left) {
-            TxnStore next = new TxnStore(rows, version);
-            List<TxnOperation> rest = left.stream()
+        for (TxnOperation op : remaining) {
+            ReferenceTxnStore next = new ReferenceTxnStore(rows, version);
+            List<TxnOperation> rest = remaining.stream()
                     .filter(other -> other.process() != op.process())
                     .toList();
-            if (next.answers(op) && next.explains(rest, Math.max(nowNs, op.startNs()))) {
+            if (next.applyAndMatchResponse(op) && next.canLinearize(rest, Math.max(nowNs, op.startNs()))) {
                 return true;
             }
         }
         return false;
     }
 
-    private boolean answers(TxnOperation op) {
-        Answer told = op.answer();
-        boolean commits = told.outcome() == Outcome.COMMITTED;
-        if (commits && told.version() <= version) {
+    private boolean applyAndMatchResponse(TxnOperation op) {
+        Answer recorded = op.answer();
+        boolean commits = recorded.outcome() == Outcome.COMMITTED;
+        if (commits && recorded.version() <= version) {
             return false;
         }
-        Answer own = op.txn() == null
+        Answer actual = op.txn() == null
                 ? get(op.key(), op.endNs())
-                : run(op.txn(), op.startNs(), commits ? told.version() : ANY);
+                : execute(op.txn(), op.startNs(), commits ? recorded.version() : UNKNOWN_VERSION);
         boolean sameNumber = op.txn() == null
-                ? (own.number() == 0) == (told.number() == 0) && own.number() <= told.number()
-                : own.number() == told.number();
-        return told.outcome() == Outcome.UNKNOWN
-                || own.outcome() == told.outcome()
-                        && Objects.equals(own.value(), told.value())
-                        && (own.version() == told.version() || own.version() == ANY && told.version() != 0)
+                ? (actual.number() == 0) == (recorded.number() == 0) && actual.number() <= recorded.number()
+                : actual.number() == recorded.number();
+        return recorded.outcome() == Outcome.UNKNOWN
+                || actual.outcome() == recorded.outcome()
+                        && Objects.equals(actual.value(), recorded.value())
+                        && (actual.version() == recorded.version()
+                                || actual.version() == UNKNOWN_VERSION && recorded.version() != 0)
                         && sameNumber;
     }
 }

@@ -5,76 +5,81 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
-import kvctl.check.Histories.Form;
+import kvctl.check.HistoryGenerator.ResponseMetadata;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Tests that shrinking produces small counterexamples and never introduces a violation. */
-class ShrinkTest {
+class CounterexampleShrinkerTest {
     private static final Budget BUDGET = Budget.steps(50_000);
 
     @ParameterizedTest
     @EnumSource
-    void noCutMakesAViolationOfATrueHistory(Form form) {
+    void shrinkingNeverMakesLinearizableHistoryViolating(ResponseMetadata form) {
         SplittableRandom random = new SplittableRandom(7);
         for (int seed = 0; seed < 5_000; seed++) {
-            List<Operation> history = new Histories(seed, seed % 3, form).good("k", 14, 500, seed % 2 * 20);
-            List<Operation> telling =
-                    ObservedWrites.cut(new History(history).byKey().getOrDefault("k", List.of()));
+            List<Operation> history =
+                    new HistoryGenerator(seed, seed % 3, form).generateLinearizable("k", 14, 500, seed % 2 * 20);
+            List<Operation> relevant = ObservedWrites.inferEndTimes(
+                    new History(history).partitionByKey().getOrDefault("k", List.of()));
             long toNs = 1_000_000L + random.nextInt(1500);
-            List<Operation> ended = Shrink.until(telling, toNs);
-            assertThat(judged(ended, Register.INITIAL))
-                    .as("seed %d until %d: %s", seed, toNs, ended)
+            List<Operation> prefix = CounterexampleShrinker.prefixUntil(relevant, toNs);
+            assertThat(searchVerdictKind(prefix, Register.INITIAL))
+                    .as("seed %d until %d: %s", seed, toNs, prefix)
                     .isNotEqualTo(Verdict.Kind.VIOLATED);
             long fromNs = 1_000_000L + random.nextInt(1000) - 100;
-            List<Operation> begun = Shrink.from(ended, fromNs);
-            assertThat(judged(begun, Register.ANYTHING))
-                    .as("seed %d from %d: %s", seed, fromNs, begun)
+            List<Operation> suffix = CounterexampleShrinker.suffixFrom(prefix, fromNs);
+            assertThat(searchVerdictKind(suffix, Register.UNCONSTRAINED))
+                    .as("seed %d from %d: %s", seed, fromNs, suffix)
                     .isNotEqualTo(Verdict.Kind.VIOLATED);
-            List<Operation> fewer = new ArrayList<>(begun);
-            fewer.removeIf(op -> op.done() && !op.effective() && random.nextBoolean());
-            List<Operation> seen = new Shrink("k", telling, BUDGET).simple(fewer);
-            assertThat(judged(seen, Register.ANYTHING))
-                    .as("seed %d, fewer: %s", seed, seen)
+            List<Operation> reduced = new ArrayList<>(suffix);
+            reduced.removeIf(op -> op.isDone() && !op.effective() && random.nextBoolean());
+            List<Operation> simplified = new CounterexampleShrinker("k", relevant, BUDGET).simplify(reduced);
+            assertThat(searchVerdictKind(simplified, Register.UNCONSTRAINED))
+                    .as("seed %d, fewer: %s", seed, simplified)
                     .isNotEqualTo(Verdict.Kind.VIOLATED);
         }
     }
 
-    private static Verdict.Kind judged(List<Operation> operations, Register first) {
-        return new Search("k", operations, BUDGET).run(first).kind();
+    private static Verdict.Kind searchVerdictKind(List<Operation> operations, Register initialState) {
+        return new LinearizationSearch("k", operations, BUDGET)
+                .run(initialState)
+                .kind();
     }
 
     @ParameterizedTest
     @EnumSource
-    void whatIsLeftOfAViolationIsOne(Form form) {
+    void shrunkCounterexampleIsStillAViolation(ResponseMetadata form) {
         int violated = 0;
-        int cut = 0;
+        int smallWindows = 0;
         for (int seed = 0; seed < 2_000; seed++) {
-            Histories from = new Histories(seed, seed % 3, form);
-            List<Operation> history = from.mutated(from.mutated(from.good("k", 10, 300, seed % 2 * 20)));
+            HistoryGenerator generator = new HistoryGenerator(seed, seed % 3, form);
+            List<Operation> history =
+                    generator.mutate(generator.mutate(generator.generateLinearizable("k", 10, 300, seed % 2 * 20)));
             Verdict verdict = Linearizability.check(new History(history));
             if (verdict.kind() == Verdict.Kind.VIOLATED) {
                 violated++;
                 List<Operation> window = verdict.window();
                 assertThat(history).containsAll(window);
                 assertThat(verdict.operations()).hasSizeLessThanOrEqualTo(window.size());
-                cut += window.size() <= 5 ? 1 : 0;
-                assertThat(BruteForce.explains(window))
+                smallWindows += window.size() <= 5 ? 1 : 0;
+                assertThat(BruteForceChecker.isLinearizable(window))
                         .as("seed %d: %s", seed, verdict)
                         .isFalse();
             }
         }
         assertThat(violated).isGreaterThan(200);
-        assertThat(cut).isGreaterThan(violated / 2);
+        assertThat(smallWindows).isGreaterThan(violated / 2);
     }
 
     @Test
-    void aLongHistoryIsCutToTheFewOperationsThatShowIt() {
+    void longHistoryShrinksToMinimalCounterexample() {
         for (int seed = 0; seed < 20; seed++) {
-            List<Operation> history = new ArrayList<>(new Histories(seed, 0, Form.VERSIONS).good("k", 600, 800, 1));
+            List<Operation> history = new ArrayList<>(
+                    new HistoryGenerator(seed, 0, ResponseMetadata.VERSIONS).generateLinearizable("k", 600, 800, 1));
             long lastNs = history.stream()
-                    .filter(Operation::done)
+                    .filter(Operation::isDone)
                     .mapToLong(Operation::endNs)
                     .max()
                     .orElseThrow();
@@ -82,8 +87,9 @@ class ShrinkTest {
             Operation read = Call.get(1000, "k", lastNs + 30).read(lastNs + 40, null, 0);
             history.add(put);
             history.add(read);
-            history.removeIf(op -> op.kind() == Operation.Kind.DELETE && !op.done());
-            history.addAll(new Histories(seed, 0, Form.VERSIONS).good("j", 600, 800, 1));
+            history.removeIf(op -> op.kind() == Operation.Kind.DELETE && !op.isDone());
+            history.addAll(
+                    new HistoryGenerator(seed, 0, ResponseMetadata.VERSIONS).generateLinearizable("j", 600, 800, 1));
             Verdict verdict = Linearizability.check(new History(history));
             assertThat(verdict.kind()).isEqualTo(Verdict.Kind.VIOLATED);
             assertThat(verdict.window()).as("seed %d", seed).containsExactly(put, read);
@@ -92,7 +98,7 @@ class ShrinkTest {
     }
 
     @Test
-    void aViolationThatNeedsTheEmptyBeginningKeepsIt() {
+    void initialStateIsKeptWhenViolationDependsOnIt() {
         Operation read = Call.get(1, "k", 0).read(10, "a", 1);
         Operation put = Call.put(2, "k", "a", 20).written(30, 1);
         Verdict verdict = Linearizability.check(new History(List.of(read, put)));

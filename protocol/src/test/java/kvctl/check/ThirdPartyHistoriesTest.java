@@ -20,11 +20,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * Tests reading histories produced by other tools. The sample files are in directories named after the expected result.
  */
-class ForeignHistoriesTest {
-    private static Stream<Path> in(String folder) throws IOException, URISyntaxException {
+class ThirdPartyHistoriesTest {
+    private static Stream<Path> listSampleFiles(String directory) throws IOException, URISyntaxException {
         List<Path> files;
-        try (Stream<Path> all = Files.list(Path.of(
-                ForeignHistoriesTest.class.getResource("histories/" + folder).toURI()))) {
+        try (Stream<Path> all = Files.list(Path.of(ThirdPartyHistoriesTest.class
+                .getResource("histories/" + directory)
+                .toURI()))) {
             files = all.sorted().toList();
         }
         assertThat(files).isNotEmpty();
@@ -32,15 +33,15 @@ class ForeignHistoriesTest {
     }
 
     static Stream<Path> ok() throws IOException, URISyntaxException {
-        return in("ok");
+        return listSampleFiles("ok");
     }
 
     static Stream<Path> violated() throws IOException, URISyntaxException {
-        return in("violated");
+        return listSampleFiles("violated");
     }
 
     static Stream<Path> refused() throws IOException, URISyntaxException {
-        return in("refused");
+        return listSampleFiles("refused");
     }
 
     private static History read(Path file) throws IOException {
@@ -55,7 +56,7 @@ class ForeignHistoriesTest {
 
     @ParameterizedTest
     @MethodSource("ok")
-    void correctStoresAreNotCalledViolated(Path file) throws IOException {
+    void linearizableSampleHistoriesPass(Path file) throws IOException {
         History history = read(file);
         assertThat(history.operations()).hasSizeGreaterThan(1);
         assertThat(Linearizability.check(history)).hasToString("OK");
@@ -63,7 +64,7 @@ class ForeignHistoriesTest {
 
     @ParameterizedTest
     @MethodSource("violated")
-    void wrongAnswersAreFoundInAllOfThem(Path file) throws IOException {
+    void violationsInSampleHistoriesAreDetected(Path file) throws IOException {
         History history = read(file);
         Verdict verdict = Linearizability.check(history);
         assertThat(verdict.kind()).isEqualTo(Verdict.Kind.VIOLATED);
@@ -72,7 +73,7 @@ class ForeignHistoriesTest {
 
     @ParameterizedTest
     @MethodSource("refused")
-    void whatIsNoRegisterIsRefusedWithItsEvent(Path file) {
+    void nonRegisterHistoryIsRejectedWithOffendingEvent(Path file) {
         assertThatThrownBy(() -> read(file))
                 .isInstanceOf(HistoryFormatException.class)
                 .hasMessageMatching(
@@ -96,30 +97,30 @@ class ForeignHistoriesTest {
             write 1; read 0                          | -
             write 0; write 1; read 0                 | -
             """)
-    void aFirstValueThatNobodyWroteMayHaveBeenThere(String steps, String first) throws IOException {
+    void unwrittenValueIsSuggestedAsInitialValue(String steps, String initialValue) throws IOException {
         StringBuilder text = new StringBuilder();
         for (String step : steps.replace("''", "\"\"").split("; ")) {
-            String[] words = step.split(" ", 2);
-            String called = words[0].equals("read") ? "nil" : words[1];
-            text.append("0\tinvoke\t").append(words[0]).append('\t').append(called);
+            String[] tokens = step.split(" ", 2);
+            String invokedValue = tokens[0].equals("read") ? "nil" : tokens[1];
+            text.append("0\tinvoke\t").append(tokens[0]).append('\t').append(invokedValue);
             text.append("\n0\tok\t")
-                    .append(words[0])
+                    .append(tokens[0])
                     .append('\t')
-                    .append(words[1])
+                    .append(tokens[1])
                     .append('\n');
         }
         History history = read(text.toString());
         Verdict verdict = Linearizability.check(history);
         assertThat(verdict.kind()).isEqualTo(Verdict.Kind.VIOLATED);
         assertThat(FirstValue.explaining(history, verdict, Budget.USUAL).orElse(null))
-                .isEqualTo(first);
-        if (first != null) {
-            assertThat(Linearizability.check(history.from(first))).hasToString("OK");
+                .isEqualTo(initialValue);
+        if (initialValue != null) {
+            assertThat(Linearizability.check(history.from(initialValue))).hasToString("OK");
         }
     }
 
     @Test
-    void aViolationSaysWhatWasThereAtFirst() throws IOException {
+    void violationReportShowsInitialValue() throws IOException {
         History history = read("0\tinvoke\tread\tnil\n0\tok\tread\tnil\n").from("0");
         assertThat(Linearizability.check(history).toString()).contains("{at first put register \"0\" -> done");
     }
@@ -130,7 +131,7 @@ class ForeignHistoriesTest {
      */
     @ParameterizedTest
     @ValueSource(strings = {"7", "7000000"})
-    void aCoarseClockDoesNotMakeWrongAnswersRight(String time) throws IOException {
+    void coarseClockDoesNotHideViolations(String time) throws IOException {
         String read = "{:process 0 :type :invoke :f :read :time T}{:process 0 :type :ok :f :read :value nil :time T}"
                 .replace("T", time);
         String write = "{:process 1 :type :invoke :f :write :value 1 :time T}{:process 1 :type :ok :f :write :time T}"
@@ -143,7 +144,7 @@ class ForeignHistoriesTest {
     }
 
     @Test
-    void aKeyThatPorcupineSaysIsMissingIsNoEmptyText() throws IOException {
+    void porcupineMissingKeyDiffersFromEmptyString() throws IOException {
         String get = "{\"ClientId\":0,\"Input\":{\"Op\":0,\"Key\":\"a\"},\"Call\":%d,\"Output\":%s,\"Return\":%d}\n";
         String put =
                 "{\"ClientId\":1,\"Input\":{\"Op\":1,\"Key\":\"a\",\"Value\":\"\"},\"Call\":3,\"Output\":{},\"Return\":4}\n";
@@ -163,7 +164,7 @@ class ForeignHistoriesTest {
             {:type :invoke :f :read :value nil}                                                                | line 1, column 1: :process is missing
             0 invoke write x 1 0 y                                                                             | -
             """)
-    void whatDoesNotFitIsRefused(String text, String message) throws IOException {
+    void malformedOrInconsistentEventsAreRejected(String text, String message) throws IOException {
         if (message.equals("-")) {
             assertThat(read(text).operations())
                     .containsExactly(Call.put(0, "register", "x 1 0 y", 0).unknown());
@@ -173,7 +174,7 @@ class ForeignHistoriesTest {
     }
 
     @Test
-    void aFifthColumnNeedsAName() {
+    void fifthColumnRequiresHeaderLine() {
         assertThatThrownBy(() -> read("0\tinvoke\twrite\tk\t1\n"))
                 .hasMessage("line 1, column 1: there are more columns than process, type, operation and value: name "
                         + "them in the first line, 'process type f key value' or the like");
@@ -184,7 +185,7 @@ class ForeignHistoriesTest {
      * contain commas too.
      */
     @Test
-    void blanksBetweenColumnsAreToldFromThoseInAValue() throws IOException {
+    void separatorSpacesAreDistinguishedFromSpacesInValues() throws IOException {
         String keyed = "0 invoke put k a, b, c\n0 ok put k a, b, c\n1 invoke get k\n1 ok get k a, b, c\n";
         assertThat(read(keyed).of("k"))
                 .containsExactly(
@@ -215,7 +216,7 @@ class ForeignHistoriesTest {
             [{"ClientId":0,"Input":{"Op":7,"Key":"x"},"Call":1,"Output":{},"Return":2}]           | line 1, column 2: the Op of its Input must be 0 or get, 1 or put, 2 or append, not 7
             [{"ClientId":0,"Input":{"Op":0,"Key":"x"},"Call":3,"Output":{},"Return":2}]           | line 1, column 2: the operation returns before it is called
             """)
-    void operationsOfPorcupineAreNotGuessed(String text, String message) {
+    void ambiguousOrInvalidPorcupineOperationsAreRejected(String text, String message) {
         assertThatThrownBy(() -> read(text))
                 .isInstanceOf(HistoryFormatException.class)
                 .hasMessageStartingWith(message);
@@ -230,7 +231,7 @@ class ForeignHistoriesTest {
                 "value\tprocess\ttype\top\n[\t0\tinvoke\twrite\n\t1\tinvoke\tread\n[\t1\tok\tread\n",
                 "\"process\";\"type\";\"f\";\"value\"\n\"0\";\"invoke\";\"write\";\"[\"\n\"1\";\"invoke\";\"read\";\"\"\n\"1\";\"ok\";\"read\";\"[\"\n"
             })
-    void tablesMayBeMadeInOtherWays(String text) throws IOException {
+    void alternativeTableLayoutsAreAccepted(String text) throws IOException {
         assertThat(read(text).operations())
                 .containsExactlyInAnyOrder(
                         Call.put(0, "register", "[", 0).unknown(),
@@ -283,7 +284,7 @@ class ForeignHistoriesTest {
             TABS | key       | key\u00a0                    | line 1, column 19: U+00A0 (no-break space) has no meaning
             TABS | `\\t`     | \u00a0                       | line 1, column 8: U+00A0 (no-break space) has no meaning
             """)
-    void whatAProgramPutIntoACopiedTextIsNamed(String form, String from, String to, String message) {
+    void confusableCharactersInCopiedTextAreReported(String form, String from, String to, String message) {
         String good = form.equals("EDN") ? EDN : form.equals("JSON") ? JSON : TABS;
         boolean last = from.endsWith("$");
         String text = last ? good.replaceFirst(from.replaceAll("([\\[{])", "\\\\$1") + "\n?\\z", to + "\n") : null;
@@ -296,7 +297,7 @@ class ForeignHistoriesTest {
     }
 
     @Test
-    void whatStandsInQuotesCounts() throws IOException {
+    void confusableCharactersInQuotesArePartOfValue() throws IOException {
         for (String value : List.of("\u201c1\u201d", "1\u00a0", "\u200b1", "5\u2033, \u2013 \ufb01")) {
             for (String good : List.of(EDN, JSON, TABS.replaceAll("1(?=\n)", "\"1\""))) {
                 String all = good.replace("\"1\"", '"' + value + '"');
@@ -308,13 +309,13 @@ class ForeignHistoriesTest {
     }
 
     @Test
-    void wordsAreWrittenAsTheyAre() throws IOException {
+    void typographicApostropheInsideWordIsAccepted() throws IOException {
         String all = TABS.replaceAll("1(?=\n)", "O\u2019Brien");
         assertThat(Linearizability.check(read(all))).as(all).hasToString("OK");
     }
 
     @Test
-    void whatStandsBehindASemicolonOrCommaInATableCounts() throws IOException {
+    void textAfterSemicolonInTableCellIsPartOfValue() throws IOException {
         String all = "0\tinvoke\twrite\t1;2\n0\tok\twrite\t1;2\n1\tinvoke\tread\tnil\n1\tok\tread\t1;2\n";
         assertThat(Linearizability.check(read(all))).as(all).hasToString("OK");
         assertThat(Linearizability.check(read(all.replaceFirst("2\n$", "3\n"))).kind())
@@ -323,7 +324,7 @@ class ForeignHistoriesTest {
 
     /** Also covers Jepsen log lines in which an editor replaced the hyphen with a typographic dash. */
     @Test
-    void fencesAreNoEvents() throws IOException {
+    void markdownCodeFencesAreIgnored() throws IOException {
         String log = TABS.lines()
                 .skip(1)
                 .map(line -> "INFO jepsen.util \u2013 " + line + "\n")

@@ -22,51 +22,51 @@ import kvctl.protocol.Shards;
  * consistent key-value table, group leaders and deduplication sessions. Tests inject faults by changing its non-private
  * fields.
  */
-class ToyCluster {
+class FakeCluster {
     private static final NodeStatus.Store STORE = new NodeStatus.Store(true, 0, 100, 0, 1 << 30, 0);
 
     /**
      * Intercepts a request before the fake cluster processes it. It returns the response to send instead, or null to
      * process the request normally.
      */
-    interface Trouble {
-        Response meet(int nodeId, Request request);
+    interface RequestInterceptor {
+        Response intercept(int nodeId, Request request);
     }
 
     /** The sentinel that an interceptor returns to drop a request without responding. */
-    static final Response SILENCE = new Response.Ok();
+    static final Response NO_RESPONSE = new Response.Ok();
 
     final int shards;
     final Map<Integer, Integer> ports = new TreeMap<>();
     volatile int leaderId = 1;
-    volatile Trouble trouble = (nodeId, request) -> null;
-    volatile long floorMs;
+    volatile RequestInterceptor interceptor = (nodeId, request) -> null;
+    volatile long sessionEvictionFloorMs;
 
     /** Whether requests are applied but their responses are dropped. */
-    volatile boolean loseAnswers;
+    volatile boolean dropResponses;
 
     /** Whether a retried write is applied again, which simulates a bug that the linearizability checker must detect. */
-    volatile boolean forgetful;
+    volatile boolean deduplicationDisabled;
 
     /** Whether the nodes support counting rows on the server. */
-    boolean counts = true;
+    boolean supportsCount = true;
 
-    int applied;
-    int repeats;
+    int appliedWrites;
+    int duplicateWrites;
 
     /** Computes the responses of the controller's leader. */
     Function<Request, Response> controller = request -> new Response.Ok();
 
     /** The replication lag by node id: the number of writes that the node has not applied yet. */
-    final Map<Integer, Integer> behind = new HashMap<>();
+    final Map<Integer, Integer> replicationLag = new HashMap<>();
 
     /** The time in milliseconds since each node last had contact with its leader, by node id. */
-    final Map<Integer, Long> heardMs = new HashMap<>();
+    final Map<Integer, Long> leaderContactAgeMs = new HashMap<>();
 
     long term = 1;
 
     /** The number of shard map revisions by which each node lags, by node id. */
-    final Map<Integer, Integer> mapsBehind = new HashMap<>();
+    final Map<Integer, Integer> mapLag = new HashMap<>();
 
     /** Maps a node id to the host name that the shard map lists for that node. */
     Function<Integer, String> host = nodeId -> "127.0.0.1";
@@ -80,19 +80,19 @@ class ToyCluster {
     /** For each shard, the group that actually serves it regardless of the shard map, or 0 if none does. */
     private final int[] serving;
 
-    private int answering = 1;
+    private int respondingGroupId = 1;
     private Map<String, Response.Row> rows = new HashMap<>();
 
     /**
      * The undo log: for each version, the key that was written and its previous row, which is null if the key did not
      * exist.
      */
-    private final List<Map.Entry<String, Response.Row>> before = new ArrayList<>();
+    private final List<Map.Entry<String, Response.Row>> undoLog = new ArrayList<>();
 
     private final Map<String, Response> results = new HashMap<>();
     private long version;
 
-    ToyCluster(int shards, int... nodeIds) {
+    FakeCluster(int shards, int... nodeIds) {
         this.shards = shards;
         for (int nodeId : nodeIds) {
             ports.put(nodeId, 1000 + nodeId);
@@ -103,60 +103,60 @@ class ToyCluster {
         Arrays.fill(owners, 1);
         Arrays.fill(serving, 1);
         members.put(1, List.copyOf(ports.keySet()));
-        publish();
+        publishShardMap();
     }
 
     /** Adds a group with a fixed leader. Group 0 is the controller. */
     synchronized void addGroup(int groupId, int leader, Integer... nodeIds) {
         members.put(groupId, List.of(nodeIds));
         leaders.put(groupId, leader);
-        publish();
+        publishShardMap();
     }
 
-    synchronized void members(int groupId, Integer... nodeIds) {
+    synchronized void setMembers(int groupId, Integer... nodeIds) {
         members.put(groupId, List.of(nodeIds));
-        publish();
+        publishShardMap();
     }
 
     synchronized void removeGroup(int groupId) {
         members.remove(groupId);
-        publish();
+        publishShardMap();
     }
 
     /**
      * Assigns a shard to a group immediately, without a migration. A group id of 0 leaves the shard without an owner.
      */
-    synchronized void give(int shardId, int groupId) {
+    synchronized void assignShard(int shardId, int groupId) {
         owners[shardId] = groupId;
         serving[shardId] = groupId;
         movingTo[shardId] = 0;
-        publish();
+        publishShardMap();
     }
 
-    synchronized void startMove(int shardId, int groupId) {
+    synchronized void startMigration(int shardId, int groupId) {
         movingTo[shardId] = groupId;
-        publish();
+        publishShardMap();
     }
 
-    synchronized void freeze(int shardId) {
+    synchronized void freezeShard(int shardId) {
         serving[shardId] = 0;
     }
 
-    synchronized void install(int shardId) {
+    synchronized void installShard(int shardId) {
         serving[shardId] = movingTo[shardId];
     }
 
-    synchronized void finishMove(int shardId) {
+    synchronized void finishMigration(int shardId) {
         owners[shardId] = movingTo[shardId];
         movingTo[shardId] = 0;
-        publish();
+        publishShardMap();
     }
 
     synchronized int owner(int shardId) {
         return owners[shardId];
     }
 
-    private void publish() {
+    private void publishShardMap() {
         maps.add(map());
     }
 
@@ -166,8 +166,8 @@ class ToyCluster {
 
     /** Returns the possibly outdated shard map that the given node has. */
     synchronized ShardMap map(int nodeId) {
-        int behind = mapsBehind.getOrDefault(nodeId, 0);
-        return behind == 0 ? map() : maps.get(Math.max(0, maps.size() - 1 - behind));
+        int lag = mapLag.getOrDefault(nodeId, 0);
+        return lag == 0 ? map() : maps.get(Math.max(0, maps.size() - 1 - lag));
     }
 
     synchronized ShardMap map() {
@@ -180,10 +180,10 @@ class ToyCluster {
                 maps.size() + 1, 1, "toy", owners.clone(), movingTo.clone(), groups, nodes, ShardMap.Steering.FREE);
     }
 
-    synchronized Response answer(int nodeId, Request request) {
-        Response first = trouble.meet(nodeId, request);
-        if (first != null) {
-            return first == SILENCE ? null : first;
+    synchronized Response handleRequest(int nodeId, Request request) {
+        Response intercepted = interceptor.intercept(nodeId, request);
+        if (intercepted != null) {
+            return intercepted == NO_RESPONSE ? null : intercepted;
         }
         if (request instanceof Request.GetMap) {
             return new Response.MapReply(map(nodeId));
@@ -193,50 +193,52 @@ class ToyCluster {
                     new NodeStatus(nodeId, "n" + nodeId, 1, 1, 1, 0, 0, STORE, List.of(), List.of()));
         }
         int shardId = shardOf(request);
-        int asked = request instanceof Request.TransferLeadership transfer ? transfer.groupId() : ShardMap.CONTROLLER;
-        int groupId = shardId >= 0 ? serving[shardId] : asked;
+        int requestedGroupId =
+                request instanceof Request.TransferLeadership transfer ? transfer.groupId() : ShardMap.CONTROLLER;
+        int groupId = shardId >= 0 ? serving[shardId] : requestedGroupId;
         if (!members.containsKey(groupId)
                 || shardId >= 0 && groupId == 0
                 || !members.get(groupId).contains(nodeId)) {
             return new Response.Refused(Response.Code.WRONG_GROUP, "shard " + shardId + " is not here", 0);
         }
-        answering = groupId;
+        respondingGroupId = groupId;
         if (request instanceof Request.ReadAs readAs && readAs.freshness().here()) {
-            return readHere(nodeId, readAs.read(), readAs.freshness());
+            return readOnReplica(nodeId, readAs.read(), readAs.freshness());
         }
         if (nodeId != leader(groupId)) {
             return new Response.Refused(Response.Code.NOT_LEADER, "not the leader", leader(groupId));
         }
         Response response = shardId >= 0 ? apply(request) : controller.apply(request);
-        return loseAnswers ? null : response;
+        return dropResponses ? null : response;
     }
 
     /** Serves a read on the replica that received it, without redirecting the client to the leader. */
-    private Response readHere(int nodeId, Request read, Freshness freshness) {
+    private Response readOnReplica(int nodeId, Request read, Freshness freshness) {
         if (freshness.level() != Freshness.Level.STALE) {
-            return leader(answering) == 0
+            return leader(respondingGroupId) == 0
                     ? new Response.Refused(Response.Code.NOT_LEADER, "no leader is known", 0)
                     : apply(read);
         }
-        int had = Math.max(0, (int) version - behind.getOrDefault(nodeId, 0));
-        long heard = heardMs.getOrDefault(nodeId, 0L);
-        if (had < freshness.minVersion() || freshness.maxAgeMs() > 0 && heard > freshness.maxAgeMs()) {
-            return new Response.Refused(Response.Code.TOO_OLD, "heard the leader " + heard + " ms ago", 0);
+        int appliedVersion = Math.max(0, (int) version - replicationLag.getOrDefault(nodeId, 0));
+        long contactAgeMs = leaderContactAgeMs.getOrDefault(nodeId, 0L);
+        if (appliedVersion < freshness.minVersion()
+                || freshness.maxAgeMs() > 0 && contactAgeMs > freshness.maxAgeMs()) {
+            return new Response.Refused(Response.Code.TOO_OLD, "heard the leader " + contactAgeMs + " ms ago", 0);
         }
-        Map<String, Response.Row> now = rows;
-        rows = new HashMap<>(now);
-        for (int i = before.size() - 1; i >= had; i--) {
-            rows.put(before.get(i).getKey(), before.get(i).getValue());
+        Map<String, Response.Row> currentRows = rows;
+        rows = new HashMap<>(currentRows);
+        for (int i = undoLog.size() - 1; i >= appliedVersion; i--) {
+            rows.put(undoLog.get(i).getKey(), undoLog.get(i).getValue());
         }
         rows.values().removeIf(Objects::isNull);
         long newest = version;
-        version = had;
-        Response answer = apply(read);
+        version = appliedVersion;
+        Response response = apply(read);
         version = newest;
-        rows = now;
-        return answer instanceof Response.Refused
-                ? answer
-                : new Response.Relaxed(freshness.level(), answer, term, heard, had);
+        rows = currentRows;
+        return response instanceof Response.Refused
+                ? response
+                : new Response.Relaxed(freshness.level(), response, term, contactAgeMs, appliedVersion);
     }
 
     private int shardOf(Request request) {
@@ -247,7 +249,7 @@ class ToyCluster {
             return shardOf(ackBy.write());
         }
         if (request.key() != null) {
-            return Shards.of(request.key(), shards);
+            return Shards.forKey(request.key(), shards);
         }
         return request instanceof Request.Scan scan ? scan.shardId() : -1;
     }
@@ -257,52 +259,52 @@ class ToyCluster {
             return apply(readAs.read());
         }
         if (request instanceof Request.AckBy ackBy) {
-            Response applied = apply(ackBy.write());
-            return applied instanceof Response.Refused || ackBy.ack() == Ack.QUORUM
-                    ? applied
-                    : new Response.Accepted(term, answering, version);
+            Response response = apply(ackBy.write());
+            return response instanceof Response.Refused || ackBy.ack() == Ack.QUORUM
+                    ? response
+                    : new Response.Accepted(term, respondingGroupId, version);
         }
         if (request instanceof Request.Get get) {
-            Response.Row row = rows.get(text(get.key()));
+            Response.Row row = rows.get(toLatin1String(get.key()));
             return row == null
-                    ? new Response.NotFound(version, answering, version)
-                    : new Response.Value(row.value(), row.version(), answering, version);
+                    ? new Response.NotFound(version, respondingGroupId, version)
+                    : new Response.Value(row.value(), row.version(), respondingGroupId, version);
         }
         if (request instanceof Request.Scan scan) {
-            return scan.limit() == Request.Scan.COUNT ? count(scan) : page(scan);
+            return scan.limit() == Request.Scan.COUNT ? countRows(scan) : scanPage(scan);
         }
         if (request instanceof Request.Write write) {
             Request.Tag tag = write.tag();
-            String name = tag.sessionMs() + "-" + tag.sessionRandom() + "-" + tag.seq();
-            Response given = results.get(name);
-            if (given != null && !forgetful) {
-                repeats++;
-                return given;
+            String requestId = tag.sessionMs() + "-" + tag.sessionRandom() + "-" + tag.seq();
+            Response cached = results.get(requestId);
+            if (cached != null && !deduplicationDisabled) {
+                duplicateWrites++;
+                return cached;
             }
-            if (tag.sessionMs() <= floorMs) {
-                return Response.Refused.expired("pushed out", floorMs);
+            if (tag.sessionMs() <= sessionEvictionFloorMs) {
+                return Response.Refused.expired("pushed out", sessionEvictionFloorMs);
             }
-            Response.Row row = rows.get(text(write.key()));
-            Response result = write(write);
-            if (version > before.size()) {
-                before.add(new AbstractMap.SimpleEntry<>(text(write.key()), row));
+            Response.Row row = rows.get(toLatin1String(write.key()));
+            Response result = applyWrite(write);
+            if (version > undoLog.size()) {
+                undoLog.add(new AbstractMap.SimpleEntry<>(toLatin1String(write.key()), row));
             }
-            applied++;
-            results.put(name, result);
+            appliedWrites++;
+            results.put(requestId, result);
             return result;
         }
         return new Response.Ok();
     }
 
-    private Response write(Request.Write write) {
-        String key = text(write.key());
+    private Response applyWrite(Request.Write write) {
+        String key = toLatin1String(write.key());
         Response.Row row = rows.get(key);
-        long now = row == null ? 0 : row.version();
+        long currentVersion = row == null ? 0 : row.version();
         if (write instanceof Request.Delete) {
             rows.remove(key);
             return row == null
-                    ? new Response.Unchanged(0, version, answering, version)
-                    : new Response.Written(++version, 0, answering, version);
+                    ? new Response.Unchanged(0, version, respondingGroupId, version)
+                    : new Response.Written(++version, 0, respondingGroupId, version);
         }
         byte[] value;
         if (write instanceof Request.Append append) {
@@ -310,36 +312,36 @@ class ToyCluster {
             value = Arrays.copyOf(old, old.length + append.value().length);
             System.arraycopy(append.value(), 0, value, old.length, append.value().length);
         } else if (write instanceof Request.Cas cas) {
-            if (cas.expectedVersion() != now) {
-                return new Response.Unchanged(now, version, answering, version);
+            if (cas.expectedVersion() != currentVersion) {
+                return new Response.Unchanged(currentVersion, version, respondingGroupId, version);
             }
             value = cas.value();
         } else {
             value = ((Request.Put) write).value();
         }
         rows.put(key, new Response.Row(write.key(), value, ++version));
-        return new Response.Written(version, value.length, answering, version);
+        return new Response.Written(version, value.length, respondingGroupId, version);
     }
 
     /** Counts rows in small chunks, or rejects the request as an older release would if counting is disabled. */
-    private Response count(Request.Scan scan) {
-        if (!counts) {
+    private Response countRows(Request.Scan scan) {
+        if (!supportsCount) {
             return new Response.Refused(Response.Code.BAD_REQUEST, "A page must have 1 to 1000 rows.", 0);
         }
-        Response.Page page = (Response.Page) page(new Request.Scan(scan.shardId(), scan.prefix(), scan.from(), 7));
+        Response.Page page = (Response.Page) scanPage(new Request.Scan(scan.shardId(), scan.prefix(), scan.from(), 7));
         int rows = page.rows().size();
         byte[] last = rows == 0 ? new byte[0] : page.rows().get(rows - 1).key();
         byte[] next = page.more() ? Arrays.copyOf(last, last.length + 1) : new byte[0];
-        return new Response.Counted(rows, next, version, answering, version);
+        return new Response.Counted(rows, next, version, respondingGroupId, version);
     }
 
-    private Response page(Request.Scan scan) {
+    private Response scanPage(Request.Scan scan) {
         List<Response.Row> found = new ArrayList<>();
         for (Response.Row row : rows.values()) {
             byte[] key = row.key();
-            if (Shards.of(key, shards) == scan.shardId()
+            if (Shards.forKey(key, shards) == scan.shardId()
                     && Arrays.compareUnsigned(key, scan.from()) >= 0
-                    && text(key).startsWith(text(scan.prefix()))) {
+                    && toLatin1String(key).startsWith(toLatin1String(scan.prefix()))) {
                 found.add(row);
             }
         }
@@ -349,11 +351,11 @@ class ToyCluster {
                 new ArrayList<>(found.subList(0, Math.min(scan.limit(), found.size()))),
                 more,
                 version,
-                answering,
+                respondingGroupId,
                 version);
     }
 
-    static String text(byte[] bytes) {
+    static String toLatin1String(byte[] bytes) {
         return new String(bytes, java.nio.charset.StandardCharsets.ISO_8859_1);
     }
 }

@@ -8,9 +8,9 @@ import java.util.SplittableRandom;
  * Generates random histories from a seed: linearizable ones, produced by running a register model, and mutations of
  * them.
  */
-final class Histories {
+final class HistoryGenerator {
     /** The metadata that generated responses carry in addition to the value. */
-    enum Form {
+    enum ResponseMetadata {
         /** Responses carry versions and Raft log positions, as kvctl's own do. */
         ALL,
         /** Responses carry versions but no log positions. */
@@ -23,7 +23,7 @@ final class Histories {
 
     private final SplittableRandom random;
     private final int valueCount;
-    private final Form form;
+    private final ResponseMetadata metadata;
 
     /**
      * Creates a history generator.
@@ -31,14 +31,14 @@ final class Histories {
      * @param valueCount the number of distinct values to write, so that a small number makes values repeat; 0 makes
      *     every value unique
      */
-    Histories(long seed, int valueCount, Form form) {
+    HistoryGenerator(long seed, int valueCount, ResponseMetadata metadata) {
         this.random = new SplittableRandom(seed);
         this.valueCount = valueCount;
-        this.form = form;
+        this.metadata = metadata;
     }
 
     /** Generates a history that is linearizable by construction: the operations take effect in order, 100 ns apart. */
-    List<Operation> good(String key, int count, int spreadNs, int unknownPercent) {
+    List<Operation> generateLinearizable(String key, int count, int spreadNs, int unknownPercent) {
         List<Operation> history = new ArrayList<>();
         String value = null;
         long version = 0;
@@ -46,10 +46,10 @@ final class Histories {
             long nowNs = 1_000_000 + i * 100L;
             long startNs = nowNs - random.nextInt(spreadNs);
             long endNs = nowNs + random.nextInt(spreadNs);
-            long found = value == null ? 0 : version;
-            Call call = call(i, key, found, value, startNs);
-            boolean lost = random.nextInt(100) < unknownPercent;
-            boolean effective = (!lost || random.nextBoolean()) && happens(call, value, found);
+            long currentVersion = value == null ? 0 : version;
+            Call call = randomCall(i, key, currentVersion, value, startNs);
+            boolean isIndeterminate = random.nextInt(100) < unknownPercent;
+            boolean effective = (!isIndeterminate || random.nextBoolean()) && takesEffect(call, value, currentVersion);
             if (effective) {
                 version += 1 + random.nextInt(3);
                 value = switch (call.kind()) {
@@ -58,44 +58,49 @@ final class Histories {
                     default -> call.argument();
                 };
             }
-            boolean versions = form == Form.ALL || form == Form.VERSIONS;
-            long told = !versions ? Operation.NOT_TOLD : effective ? version : value == null ? 0 : version;
-            Operation op = lost
+            boolean versions = metadata == ResponseMetadata.ALL || metadata == ResponseMetadata.VERSIONS;
+            long reportedVersion = !versions ? Operation.NOT_TOLD : effective ? version : value == null ? 0 : version;
+            Operation op = isIndeterminate
                     ? call.unknown()
                     : call.kind() == Operation.Kind.GET
-                            ? call.read(endNs, value, told)
-                            : effective ? call.written(endNs, told) : call.unchanged(endNs, told);
-            boolean entry = call.kind() != Operation.Kind.GET;
-            history.add(lost || form != Form.ALL ? op : op.at(1, entry ? 2 * i + 2 : 2 * i + 1));
+                            ? call.read(endNs, value, reportedVersion)
+                            : effective ? call.written(endNs, reportedVersion) : call.unchanged(endNs, reportedVersion);
+            boolean hasLogEntry = call.kind() != Operation.Kind.GET;
+            history.add(
+                    isIndeterminate || metadata != ResponseMetadata.ALL
+                            ? op
+                            : op.at(1, hasLogEntry ? 2 * i + 2 : 2 * i + 1));
         }
         return history;
     }
 
-    private Call call(int process, String key, long found, String value, long startNs) {
-        String argument = value(process);
+    private Call randomCall(int process, String key, long currentVersion, String value, long startNs) {
+        String argument = nextValue(process);
         return switch (random.nextInt(5)) {
             case 0 -> Call.get(process, key, startNs);
             case 1 -> Call.put(process, key, argument, startNs);
             case 2 -> Call.append(process, key, argument, startNs);
             case 3 -> Call.delete(process, key, startNs);
             default -> {
-                boolean right = random.nextBoolean();
-                if (form == Form.FOREIGN && value != null) {
-                    String expected = right ? value : value(random.nextInt(process + 1));
+                boolean shouldMatch = random.nextBoolean();
+                if (metadata == ResponseMetadata.FOREIGN && value != null) {
+                    String expected = shouldMatch ? value : nextValue(random.nextInt(process + 1));
                     yield Call.casValue(process, key, expected, argument, startNs);
                 }
-                yield Call.cas(process, key, right ? found : random.nextInt(4), argument, startNs);
+                yield Call.cas(process, key, shouldMatch ? currentVersion : random.nextInt(4), argument, startNs);
             }
         };
     }
 
-    private static boolean happens(Call call, String value, long found) {
+    private static boolean takesEffect(Call call, String value, long currentVersion) {
         return switch (call.kind()) {
             case GET -> false;
             case PUT, APPEND -> true;
             case DELETE -> value != null;
             case CAS ->
-                call.expectedValue() != null ? call.expectedValue().equals(value) : call.expectedVersion() == found;
+                call.expectedValue() != null
+                        ? call.expectedValue().equals(value)
+                        : call.expectedVersion() == currentVersion;
         };
     }
 
@@ -103,27 +108,27 @@ final class Histories {
      * Returns a copy of the history with one response changed or the times of two operations swapped. The result may
      * still be linearizable.
      */
-    List<Operation> mutated(List<Operation> history) {
+    List<Operation> mutate(List<Operation> history) {
         List<Operation> copy = new ArrayList<>(history);
         int i = random.nextInt(copy.size());
         Operation op = copy.get(i);
         if (random.nextBoolean()) {
             int j = random.nextInt(copy.size());
             Operation other = copy.get(j);
-            if (op.done() == other.done()) {
-                copy.set(i, at(op, other));
-                copy.set(j, at(other, op));
+            if (op.isDone() == other.isDone()) {
+                copy.set(i, withTimesOf(op, other));
+                copy.set(j, withTimesOf(other, op));
             }
-        } else if (op.done()) {
-            boolean told = op.version() != Operation.NOT_TOLD;
-            String value = op.value() == null ? null : value(random.nextInt(copy.size()));
-            long version = told ? Math.max(0, op.version() + random.nextInt(3) - 1) : op.version();
-            copy.set(i, with(op.call(), op.endNs(), op, value, version));
+        } else if (op.isDone()) {
+            boolean hasVersion = op.version() != Operation.NOT_TOLD;
+            String value = op.value() == null ? null : nextValue(random.nextInt(copy.size()));
+            long version = hasVersion ? Math.max(0, op.version() + random.nextInt(3) - 1) : op.version();
+            copy.set(i, copyWith(op.call(), op.endNs(), op, value, version));
         }
         return copy;
     }
 
-    private static Operation at(Operation op, Operation times) {
+    private static Operation withTimesOf(Operation op, Operation times) {
         Call call = op.call();
         Call moved = new Call(
                 call.process(),
@@ -133,14 +138,14 @@ final class Histories {
                 call.expectedVersion(),
                 call.expectedValue(),
                 times.startNs());
-        return with(moved, times.endNs(), op, op.value(), op.version());
+        return copyWith(moved, times.endNs(), op, op.value(), op.version());
     }
 
-    private static Operation with(Call call, long endNs, Operation op, String value, long version) {
+    private static Operation copyWith(Call call, long endNs, Operation op, String value, long version) {
         return new Operation(call, endNs, op.outcome(), value, version, op.effective(), op.groupId(), op.index());
     }
 
-    private String value(int i) {
+    private String nextValue(int i) {
         return valueCount == 0 ? "<" + i + ">" : String.valueOf((char) ('a' + random.nextInt(valueCount)));
     }
 }

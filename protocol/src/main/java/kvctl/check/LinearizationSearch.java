@@ -14,12 +14,12 @@ import java.util.TreeMap;
  * exhausted. Two optimizations prune it: writes with an unknown outcome are tried only when no other operation fits,
  * and writes with reported versions are tried only in version order.
  */
-final class Search {
+final class LinearizationSearch {
     /** An invocation or response in the doubly linked list of events that have not been linearized yet. */
     private static final class Event {
         final int id;
         final Operation call;
-        Event end;
+        Event response;
         Event previous;
         Event next;
 
@@ -34,19 +34,19 @@ final class Search {
         }
 
         /** Unlinks this invocation and its response from the event list. */
-        void lift() {
+        void unlink() {
             previous.next = next;
             next.previous = previous;
-            end.previous.next = end.next;
-            if (end.next != null) {
-                end.next.previous = end.previous;
+            response.previous.next = response.next;
+            if (response.next != null) {
+                response.next.previous = response.previous;
             }
         }
 
-        void unlift() {
-            end.previous.next = end;
-            if (end.next != null) {
-                end.next.previous = end;
+        void relink() {
+            response.previous.next = response;
+            if (response.next != null) {
+                response.next.previous = response;
             }
             previous.next = this;
             next.previous = this;
@@ -54,22 +54,22 @@ final class Search {
     }
 
     /** An entry of the backtracking stack: the operation that was linearized, and the search state before that step. */
-    private record Choice(Event event, Register state, LinearizedSet taken, int branch) {}
+    private record BacktrackFrame(Event event, Register state, LinearizedSet linearized, int branch) {}
 
-    private record Visited(LinearizedSet taken, Register state) {
+    private record VisitedState(LinearizedSet linearized, Register state) {
         /** Returns the approximate memory footprint of this cache entry. */
-        int bytes() {
-            return STATE_BYTES
-                    + taken.bytes()
+        int estimatedBytes() {
+            return STATE_OVERHEAD_BYTES
+                    + linearized.sizeBytes()
                     + (state.value() == null ? 0 : state.value().length());
         }
     }
 
     /** The number of search steps between two checks of the time limit. */
-    private static final int STEPS_PER_LOOK = 1024;
+    private static final int STEPS_PER_DEADLINE_CHECK = 1024;
 
     /** The approximate overhead in bytes of one visited-state cache entry, excluding its bit set words and value. */
-    private static final int STATE_BYTES = 200;
+    private static final int STATE_OVERHEAD_BYTES = 200;
 
     private final String key;
     private final List<Operation> operations;
@@ -88,15 +88,15 @@ final class Search {
      * For each operation id, the id of the write with the next lower version, which must be linearized first, or -1 if
      * there is none.
      */
-    private int[] writtenBefore;
+    private int[] previousWriteId;
 
-    private final List<Choice> choices = new ArrayList<>();
-    private final Set<Visited> visited = new HashSet<>();
+    private final List<BacktrackFrame> choices = new ArrayList<>();
+    private final Set<VisitedState> visited = new HashSet<>();
     private long visitedBytes;
-    private List<Operation> longest = List.of();
+    private List<Operation> longestPrefix = List.of();
     private Operation stuckAt;
 
-    Search(String key, List<Operation> operations, Budget budget) {
+    LinearizationSearch(String key, List<Operation> operations, Budget budget) {
         this.key = key;
         this.operations = operations;
         this.budget = budget;
@@ -107,78 +107,79 @@ final class Search {
      *
      * @param initialState the state of the register before all operations
      */
-    Verdict run(Register first) {
-        int answersLeft = link();
-        Register state = first;
-        LinearizedSet taken = new LinearizedSet(optionalWords);
-        Event at = head.next;
+    Verdict run(Register initialState) {
+        int remaining = buildEventList();
+        Register state = initialState;
+        LinearizedSet linearized = new LinearizedSet(optionalWords);
+        Event cursor = head.next;
         int branch = 0;
-        boolean amongOptional = false;
-        for (long steps = 0; answersLeft > 0; steps++) {
-            String spent = spent(steps);
-            if (spent != null) {
-                return Verdict.unknown(key, spent);
+        boolean tryingOptional = false;
+        for (long steps = 0; remaining > 0; steps++) {
+            String giveUpReason = checkBudget(steps);
+            if (giveUpReason != null) {
+                return Verdict.unknown(key, giveUpReason);
             }
-            if (at != null && at.call != null) {
-                boolean eligible = at.call.ends() != amongOptional && follows(at, taken);
-                List<Register> after = eligible ? state.step(at.call) : List.of();
+            if (cursor != null && cursor.call != null) {
+                boolean eligible =
+                        cursor.call.hasEndTime() != tryingOptional && isPreviousWriteLinearized(cursor, linearized);
+                List<Register> after = eligible ? state.step(cursor.call) : List.of();
                 if (branch >= after.size()) {
-                    at = at.next;
+                    cursor = cursor.next;
                     branch = 0;
                     continue;
                 }
-                LinearizedSet with = taken.with(at.id);
-                Visited place = new Visited(with, after.get(branch));
-                if (!visited.add(place)) {
+                LinearizedSet extended = linearized.with(cursor.id);
+                VisitedState visitedState = new VisitedState(extended, after.get(branch));
+                if (!visited.add(visitedState)) {
                     branch++;
                     continue;
                 }
-                visitedBytes += place.bytes();
-                choices.add(new Choice(at, state, taken, branch));
+                visitedBytes += visitedState.estimatedBytes();
+                choices.add(new BacktrackFrame(cursor, state, linearized, branch));
                 state = after.get(branch);
-                taken = with;
-                answersLeft -= at.call.ends() ? 1 : 0;
-                at.lift();
-                at = head.next;
+                linearized = extended;
+                remaining -= cursor.call.hasEndTime() ? 1 : 0;
+                cursor.unlink();
+                cursor = head.next;
                 branch = 0;
-                amongOptional = false;
-            } else if (!amongOptional) {
-                amongOptional = true;
-                at = head.next;
+                tryingOptional = false;
+            } else if (!tryingOptional) {
+                tryingOptional = true;
+                cursor = head.next;
                 branch = 0;
             } else {
                 // Reached the response of an operation that is not linearized yet, so the last choice was wrong:
                 // backtrack.
-                remember(at);
+                recordLongestPrefix(cursor);
                 if (choices.isEmpty()) {
-                    return violated();
+                    return violationVerdict();
                 }
-                Choice last = choices.remove(choices.size() - 1);
-                at = last.event;
-                at.unlift();
+                BacktrackFrame last = choices.remove(choices.size() - 1);
+                cursor = last.event;
+                cursor.relink();
                 state = last.state;
-                taken = last.taken;
-                answersLeft += at.call.ends() ? 1 : 0;
+                linearized = last.linearized;
+                remaining += cursor.call.hasEndTime() ? 1 : 0;
                 branch = last.branch + 1;
-                amongOptional = !at.call.ends();
+                tryingOptional = !cursor.call.hasEndTime();
             }
         }
         return Verdict.OK;
     }
 
-    private boolean follows(Event event, LinearizedSet taken) {
-        return writtenBefore[event.id] < 0 || taken.has(writtenBefore[event.id]);
+    private boolean isPreviousWriteLinearized(Event event, LinearizedSet linearized) {
+        return previousWriteId[event.id] < 0 || linearized.contains(previousWriteId[event.id]);
     }
 
     /** Returns the reason for giving up if the search budget is exhausted, or null if the search may continue. */
-    private String spent(long steps) {
+    private String checkBudget(long steps) {
         if (steps > budget.stepsMax()) {
             return "gave up '" + key + "' after " + budget.stepsMax() + " steps";
         }
         if (visitedBytes > budget.bytesMax()) {
             return "gave up '" + key + "' after " + visited.size() + " states, about " + (visitedBytes >> 20) + " MiB";
         }
-        return steps % STEPS_PER_LOOK == 0 && budget.expired().getAsBoolean()
+        return steps % STEPS_PER_DEADLINE_CHECK == 0 && budget.expired().getAsBoolean()
                 ? "gave up '" + key + "', because its time limit had passed"
                 : null;
     }
@@ -187,18 +188,18 @@ final class Search {
      * Builds the linked list of all invocations and responses in time order, and returns the number of operations that
      * must be linearized. At equal times invocations come first, so that such operations count as concurrent.
      */
-    private int link() {
-        number();
-        orderByVersions();
+    private int buildEventList() {
+        assignIds();
+        linkWritesByVersion();
         List<Event> events = new ArrayList<>();
-        int answers = 0;
+        int required = 0;
         for (int id = 0; id < byId.length; id++) {
             if (byId[id] != null) {
                 Event call = new Event(id, byId[id]);
-                call.end = new Event(id, null);
+                call.response = new Event(id, null);
                 events.add(call);
-                events.add(call.end);
-                answers += byId[id].ends() ? 1 : 0;
+                events.add(call.response);
+                required += byId[id].hasEndTime() ? 1 : 0;
             }
         }
         events.sort(Comparator.comparingLong(this::timeOf).thenComparing(event -> event.call == null));
@@ -208,25 +209,25 @@ final class Search {
             event.previous = last;
             last = event;
         }
-        return answers;
+        return required;
     }
 
-    private void number() {
+    private void assignIds() {
         List<Operation> optional = new ArrayList<>();
-        List<Operation> others = new ArrayList<>();
-        operations.forEach(op -> (op.ends() ? others : optional).add(op));
-        others.sort(Comparator.comparingLong(Operation::startNs));
+        List<Operation> required = new ArrayList<>();
+        operations.forEach(op -> (op.hasEndTime() ? required : optional).add(op));
+        required.sort(Comparator.comparingLong(Operation::startNs));
         optionalWords = (optional.size() + 63) / 64;
-        byId = new Operation[optionalWords * 64 + others.size()];
+        byId = new Operation[optionalWords * 64 + required.size()];
         for (int i = 0; i < optional.size(); i++) {
             byId[i] = optional.get(i);
         }
-        for (int i = 0; i < others.size(); i++) {
-            byId[optionalWords * 64 + i] = others.get(i);
+        for (int i = 0; i < required.size(); i++) {
+            byId[optionalWords * 64 + i] = required.get(i);
         }
     }
 
-    private void orderByVersions() {
+    private void linkWritesByVersion() {
         TreeMap<Long, Integer> writers = new TreeMap<>();
         for (int id = 0; id < byId.length; id++) {
             Operation op = byId[id];
@@ -234,11 +235,11 @@ final class Search {
                 writers.put(op.version(), id);
             }
         }
-        writtenBefore = new int[byId.length];
-        Arrays.fill(writtenBefore, -1);
+        previousWriteId = new int[byId.length];
+        Arrays.fill(previousWriteId, -1);
         int before = -1;
         for (int id : writers.values()) {
-            writtenBefore[id] = before;
+            previousWriteId[id] = before;
             before = id;
         }
     }
@@ -247,18 +248,18 @@ final class Search {
         return event.call != null ? event.call.startNs() : byId[event.id].endNs();
     }
 
-    private void remember(Event at) {
-        if (at != null && (stuckAt == null || choices.size() > longest.size())) {
-            stuckAt = byId[at.id];
-            longest = new ArrayList<>();
-            choices.forEach(choice -> longest.add(choice.event.call));
+    private void recordLongestPrefix(Event cursor) {
+        if (cursor != null && (stuckAt == null || choices.size() > longestPrefix.size())) {
+            stuckAt = byId[cursor.id];
+            longestPrefix = new ArrayList<>();
+            choices.forEach(choice -> longestPrefix.add(choice.event.call));
         }
     }
 
-    private Verdict violated() {
-        List<Operation> shown = new ArrayList<>(longest);
-        shown.add(stuckAt);
-        return Verdict.violated(key, reason(key, operations.size(), shown), shown);
+    private Verdict violationVerdict() {
+        List<Operation> counterexample = new ArrayList<>(longestPrefix);
+        counterexample.add(stuckAt);
+        return Verdict.violated(key, describeViolation(key, operations.size(), counterexample), counterexample);
     }
 
     /**
@@ -266,10 +267,10 @@ final class Search {
      *
      * @param counterexample the longest partial linearization, followed by an operation that cannot extend it
      */
-    static String reason(String key, int operations, List<Operation> shown) {
-        int last = shown.size() - 1;
+    static String describeViolation(String key, int operationCount, List<Operation> counterexample) {
+        int last = counterexample.size() - 1;
         String after = last == 0 ? "" : last == 1 ? "after the first, " : "after " + last + " of them, ";
-        return "the " + operations + " operations on '" + key + "' fit in no order: " + after
-                + "this answer is impossible: " + shown.get(last);
+        return "the " + operationCount + " operations on '" + key + "' fit in no order: " + after
+                + "this answer is impossible: " + counterexample.get(last);
     }
 }

@@ -17,14 +17,14 @@ import java.util.Map;
  * <li>Operations that change nothing and unobserved indeterminate writes are removed.
  * </ul>
  */
-final class Shrink {
-    private static final long STEPS_PER_TRY = 100_000;
+final class CounterexampleShrinker {
+    private static final long MAX_STEPS_PER_ATTEMPT = 100_000;
 
     /**
      * The step limit per shrinking attempt when {@link StaleValueChecker} found the violation. A few operations are
      * then enough to show it, and checking them takes few steps.
      */
-    private static final long STEPS_PER_SHORT_TRY = 5_000;
+    private static final long MAX_STEPS_PER_SHORT_ATTEMPT = 5_000;
 
     private final String key;
     private final Budget budget;
@@ -36,17 +36,18 @@ final class Shrink {
     private final Map<Call, Operation> recorded = new IdentityHashMap<>();
 
     /** Whether {@link StaleValueChecker} detects the violation, so that no search is needed. */
-    private final boolean isPlain;
+    private final boolean isStaleValueViolation;
 
-    private Register first = Register.INITIAL;
+    private Register initialState = Register.INITIAL;
     private List<Operation> window;
 
-    Shrink(String key, List<Operation> operations, Budget budget) {
+    CounterexampleShrinker(String key, List<Operation> operations, Budget budget) {
         this.key = key;
         operations.forEach(op -> recorded.put(op.call(), op));
-        this.window = new ArrayList<>(ObservedWrites.cut(operations));
-        this.isPlain = StaleValueChecker.check(key, window) != null;
-        long steps = Math.min(budget.stepsMax(), isPlain ? STEPS_PER_SHORT_TRY : STEPS_PER_TRY);
+        this.window = new ArrayList<>(ObservedWrites.inferEndTimes(operations));
+        this.isStaleValueViolation = StaleValueChecker.check(key, window) != null;
+        long steps = Math.min(
+                budget.stepsMax(), isStaleValueViolation ? MAX_STEPS_PER_SHORT_ATTEMPT : MAX_STEPS_PER_ATTEMPT);
         this.budget = new Budget(steps, budget.bytesMax(), budget.expired());
     }
 
@@ -54,26 +55,30 @@ final class Shrink {
      * Returns a verdict for the smallest violating window of operations that could be found. Falls back to the
      * explanation in the original verdict if the search cannot confirm the violation.
      */
-    static Verdict shrink(Verdict found, List<Operation> operations, Budget budget) {
-        Shrink shrink = new Shrink(found.key(), operations, budget);
-        shrink.cutEnd();
+    static Verdict shrink(Verdict original, List<Operation> operations, Budget budget) {
+        CounterexampleShrinker shrinker = new CounterexampleShrinker(original.key(), operations, budget);
+        shrinker.truncateEnd();
         // The version check gives a more concise reason than the search.
-        Verdict verdict = VersionOrderChecker.check(found.key(), shrink.window);
-        shrink.cutBeginning();
-        shrink.dropReaders();
-        shrink.window.sort(Comparator.comparingLong(Operation::startNs));
-        Verdict shown = new Search(found.key(), shrink.window, shrink.budget).run(shrink.first);
-        boolean clear = shown.kind() == Verdict.Kind.VIOLATED;
-        List<Operation> order = clear ? shrink.asJudged(shown.operations()) : found.operations();
-        String searched = clear ? Search.reason(found.key(), shrink.window.size(), order) : found.reason();
+        Verdict verdict = VersionOrderChecker.check(original.key(), shrinker.window);
+        shrinker.truncateStart();
+        shrinker.dropReadOnlyOperations();
+        shrinker.window.sort(Comparator.comparingLong(Operation::startNs));
+        Verdict searchVerdict =
+                new LinearizationSearch(original.key(), shrinker.window, shrinker.budget).run(shrinker.initialState);
+        boolean confirmed = searchVerdict.kind() == Verdict.Kind.VIOLATED;
+        List<Operation> order =
+                confirmed ? shrinker.withCheckedOutcomes(searchVerdict.operations()) : original.operations();
+        String searchReason = confirmed
+                ? LinearizationSearch.describeViolation(original.key(), shrinker.window.size(), order)
+                : original.reason();
         return new Verdict(
                 Verdict.Kind.VIOLATED,
-                found.key(),
-                verdict == null ? searched : verdict.reason(),
+                original.key(),
+                verdict == null ? searchReason : verdict.reason(),
                 order,
-                shrink.asRecorded(shrink.window),
-                shrink.first.equals(Register.ANYTHING),
-                found.counts(),
+                shrinker.withRecordedOutcomes(shrinker.window),
+                shrinker.initialState.equals(Register.UNCONSTRAINED),
+                original.counts(),
                 false);
     }
 
@@ -81,9 +86,9 @@ final class Shrink {
      * Returns the recorded operations as the checker treated them: an operation whose response lies outside the window
      * has an unknown outcome.
      */
-    private List<Operation> asJudged(List<Operation> cut) {
-        return cut.stream()
-                .map(op -> op.done()
+    private List<Operation> withCheckedOutcomes(List<Operation> reduced) {
+        return reduced.stream()
+                .map(op -> op.isDone()
                         ? recorded.get(op.call())
                         : recorded.get(op.call()).call().unknown())
                 .toList();
@@ -92,14 +97,14 @@ final class Shrink {
     /**
      * Returns the recorded operations with the responses that they actually received, even those outside the window.
      */
-    private List<Operation> asRecorded(List<Operation> cut) {
-        return cut.stream().map(op -> recorded.get(op.call())).toList();
+    private List<Operation> withRecordedOutcomes(List<Operation> reduced) {
+        return reduced.stream().map(op -> recorded.get(op.call())).toList();
     }
 
     /** Truncates the window at the earliest response by which the history is already non-linearizable. */
-    private void cutEnd() {
+    private void truncateEnd() {
         long[] ends = window.stream()
-                .filter(Operation::done)
+                .filter(Operation::isDone)
                 .mapToLong(Operation::endNs)
                 .sorted()
                 .distinct()
@@ -109,12 +114,12 @@ final class Shrink {
         List<Operation> all = window;
         while (low < high) {
             int middle = (low + high) >>> 1;
-            List<Operation> cut = until(all, ends[middle]);
-            boolean violated = isPlain
-                    ? StaleValueChecker.check(key, ObservedWrites.cut(cut)) != null
-                    : Linearizability.decide(key, cut, budget).kind() == Verdict.Kind.VIOLATED;
+            List<Operation> reduced = prefixUntil(all, ends[middle]);
+            boolean violated = isStaleValueViolation
+                    ? StaleValueChecker.check(key, ObservedWrites.inferEndTimes(reduced)) != null
+                    : Linearizability.checkKey(key, reduced, budget).kind() == Verdict.Kind.VIOLATED;
             if (violated) {
-                window = cut;
+                window = reduced;
                 high = middle;
             } else {
                 low = middle + 1;
@@ -126,7 +131,7 @@ final class Shrink {
      * Truncates the window to start at the latest invocation from which it is still non-linearizable. Short windows are
      * tried first, because they are quick to check.
      */
-    private void cutBeginning() {
+    private void truncateStart() {
         List<Operation> all = window;
         long[] starts =
                 all.stream().mapToLong(Operation::startNs).sorted().distinct().toArray();
@@ -135,19 +140,19 @@ final class Shrink {
         do {
             high = low;
             low = Math.max(0, low - 1 - (starts.length - low) / 2);
-        } while (low > 0 && violatedFrom(all, starts, low) == null);
+        } while (low > 0 && findViolatingSuffix(all, starts, low) == null);
         while (high - low > 1) {
             int middle = (low + high) >>> 1;
-            if (violatedFrom(all, starts, middle) != null) {
+            if (findViolatingSuffix(all, starts, middle) != null) {
                 low = middle;
             } else {
                 high = middle;
             }
         }
-        List<Operation> cut = violatedFrom(all, starts, low);
-        if (cut != null) {
-            window = cut;
-            first = Register.ANYTHING;
+        List<Operation> reduced = findViolatingSuffix(all, starts, low);
+        if (reduced != null) {
+            window = reduced;
+            initialState = Register.UNCONSTRAINED;
         }
     }
 
@@ -155,30 +160,31 @@ final class Shrink {
      * Returns the operations from time {@code starts[i]} onward if they are non-linearizable from any initial state, in
      * simplified form where that preserves the violation. Otherwise returns null.
      */
-    private List<Operation> violatedFrom(List<Operation> all, long[] starts, int i) {
-        List<Operation> cut = from(all, starts[i]);
-        List<Operation> simple = simple(cut);
-        if (isViolated(simple, Register.ANYTHING)) {
-            return simple;
+    private List<Operation> findViolatingSuffix(List<Operation> all, long[] starts, int i) {
+        List<Operation> reduced = suffixFrom(all, starts[i]);
+        List<Operation> simplified = simplify(reduced);
+        if (isViolated(simplified, Register.UNCONSTRAINED)) {
+            return simplified;
         }
-        return isViolated(cut, Register.ANYTHING) ? cut : null;
+        return isViolated(reduced, Register.UNCONSTRAINED) ? reduced : null;
     }
 
     /**
      * Removes operations that do not change the register, in chunks of decreasing size, as long as the violation
      * remains.
      */
-    private void dropReaders() {
-        int readers = (int) window.stream().filter(Shrink::changesNothing).count();
-        for (int size = Math.max(1, readers / 2); size >= 1; size /= 2) {
+    private void dropReadOnlyOperations() {
+        int readOnlyCount =
+                (int) window.stream().filter(CounterexampleShrinker::isReadOnly).count();
+        for (int size = Math.max(1, readOnlyCount / 2); size >= 1; size /= 2) {
             int kept = 0;
             while (true) {
-                List<Operation> fewer = without(window, kept, size);
-                if (fewer.size() == window.size()) {
+                List<Operation> reduced = withoutReadOnlyRange(window, kept, size);
+                if (reduced.size() == window.size()) {
                     break;
                 }
-                if (isViolated(fewer, first)) {
-                    window = fewer;
+                if (isViolated(reduced, initialState)) {
+                    window = reduced;
                 } else {
                     kept += size;
                 }
@@ -190,23 +196,23 @@ final class Shrink {
      * Removes {@code count} of the operations that do not change the register, after skipping the first {@code skip} of
      * them.
      */
-    private static List<Operation> without(List<Operation> operations, int skip, int count) {
-        List<Operation> fewer = new ArrayList<>();
-        int found = 0;
+    private static List<Operation> withoutReadOnlyRange(List<Operation> operations, int skip, int count) {
+        List<Operation> reduced = new ArrayList<>();
+        int readOnlyCount = 0;
         for (Operation op : operations) {
-            if (changesNothing(op)) {
-                found++;
-                if (found > skip && found <= skip + count) {
+            if (isReadOnly(op)) {
+                readOnlyCount++;
+                if (readOnlyCount > skip && readOnlyCount <= skip + count) {
                     continue;
                 }
             }
-            fewer.add(op);
+            reduced.add(op);
         }
-        return fewer;
+        return reduced;
     }
 
-    private static boolean changesNothing(Operation op) {
-        return op.done() && !op.effective();
+    private static boolean isReadOnly(Operation op) {
+        return op.isDone() && !op.effective();
     }
 
     /**
@@ -214,54 +220,54 @@ final class Shrink {
      * operations might depend on the removed writes, so a failed CAS is removed too, and any other CAS or effective
      * delete becomes unconditional.
      */
-    List<Operation> simple(List<Operation> operations) {
+    List<Operation> simplify(List<Operation> operations) {
         List<Operation> kept = new ArrayList<>();
         for (Operation op : operations) {
-            boolean unseen = !op.ends()
+            boolean unobserved = !op.hasEndTime()
                     && op.argument() != null
                     && operations.stream()
                             .noneMatch(other ->
                                     other.value() != null && other.value().contains(op.argument()));
-            boolean idle = op.kind() == Operation.Kind.CAS && op.done() && !op.effective();
-            if (!unseen && !idle) {
-                Operation always = always(op);
-                recorded.put(always.call(), recorded.get(op.call()));
-                kept.add(always);
+            boolean isFailedCas = op.kind() == Operation.Kind.CAS && op.isDone() && !op.effective();
+            if (!unobserved && !isFailedCas) {
+                Operation unconditional = toUnconditional(op);
+                recorded.put(unconditional.call(), recorded.get(op.call()));
+                kept.add(unconditional);
             }
         }
         return kept;
     }
 
-    private static Operation always(Operation op) {
+    private static Operation toUnconditional(Operation op) {
         if (op.kind() == Operation.Kind.CAS) {
             Call put = Call.put(op.process(), op.key(), op.argument(), op.startNs());
-            return op.done() ? put.written(op.endNs(), op.version()) : put.unknownUntil(op.endNs());
+            return op.isDone() ? put.written(op.endNs(), op.version()) : put.unknownButObservedBy(op.endNs());
         }
         boolean deletes = op.kind() == Operation.Kind.DELETE && op.effective();
-        return deletes ? op.call().unknownUntil(op.endNs()) : op;
+        return deletes ? op.call().unknownButObservedBy(op.endNs()) : op;
     }
 
     private boolean isViolated(List<Operation> operations, Register start) {
-        return new Search(key, operations, budget).run(start).kind() == Verdict.Kind.VIOLATED;
+        return new LinearizationSearch(key, operations, budget).run(start).kind() == Verdict.Kind.VIOLATED;
     }
 
     /**
      * Returns the history as it was known at {@code timeNs}: writes still in flight become indeterminate, and reads in
      * flight are dropped.
      */
-    static List<Operation> until(List<Operation> operations, long timeNs) {
-        List<Operation> cut = new ArrayList<>();
+    static List<Operation> prefixUntil(List<Operation> operations, long timeNs) {
+        List<Operation> reduced = new ArrayList<>();
         for (Operation op : operations) {
             if (op.startNs() > timeNs) {
                 continue;
             }
-            if (!op.ends() || op.endNs() <= timeNs) {
-                cut.add(op);
-            } else if (op.write()) {
-                cut.add(op.call().unknown());
+            if (!op.hasEndTime() || op.endNs() <= timeNs) {
+                reduced.add(op);
+            } else if (op.isWrite()) {
+                reduced.add(op.call().unknown());
             }
         }
-        return cut;
+        return reduced;
     }
 
     /**
@@ -269,15 +275,15 @@ final class Shrink {
      * that was removed, so its response no longer constrains anything: a write becomes indeterminate, and any other
      * operation is dropped.
      */
-    static List<Operation> from(List<Operation> operations, long timeNs) {
-        List<Operation> cut = new ArrayList<>();
+    static List<Operation> suffixFrom(List<Operation> operations, long timeNs) {
+        List<Operation> reduced = new ArrayList<>();
         for (Operation op : operations) {
-            if (op.startNs() >= timeNs || !op.ends()) {
-                cut.add(op);
-            } else if (op.endNs() >= timeNs && (op.effective() || !op.done())) {
-                cut.add(op.call().unknown());
+            if (op.startNs() >= timeNs || !op.hasEndTime()) {
+                reduced.add(op);
+            } else if (op.endNs() >= timeNs && (op.effective() || !op.isDone())) {
+                reduced.add(op.call().unknown());
             }
         }
-        return cut;
+        return reduced;
     }
 }

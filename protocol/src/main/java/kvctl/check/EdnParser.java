@@ -12,12 +12,12 @@ import java.util.Map;
  * tuple or map-entry record becomes a list of its values. Strings are returned as String, integers as Long, collections
  * as List or Map, and keywords, symbols and other numbers as {@link Symbol}.
  */
-final class Edn {
-    private static final int DEPTH_MAX = 32;
-    private static final String ENDS = ",;\"()[]{}";
+final class EdnParser {
+    private static final int MAX_DEPTH = 32;
+    private static final String DELIMITERS = ",;\"()[]{}";
 
     /** An EDN token that is kept as text: a keyword (including its colon), a symbol or a non-integer number. */
-    record Word(String text) {
+    record Symbol(String text) {
         @Override
         public String toString() {
             return text;
@@ -27,7 +27,7 @@ final class Edn {
     private final SourceReader text;
     private int depth;
 
-    Edn(SourceReader text) {
+    EdnParser(SourceReader text) {
         this.text = text;
     }
 
@@ -35,16 +35,16 @@ final class Edn {
      * Skips whitespace, commas, comments, discarded forms and Markdown code fences, and returns the first character of
      * the next form without consuming it.
      */
-    int skip() throws IOException {
+    int skipToNextForm() throws IOException {
         while (true) {
             int c = text.peek();
-            if (c == ';' || text.isAtFence()) {
+            if (c == ';' || text.isAtCodeFence()) {
                 text.skipLine();
             } else if (c == '#' && text.peek(1) == '_') {
                 text.next();
                 text.next();
-                form();
-            } else if (c == ',' || c != SourceReader.END && Character.isWhitespace(c)) {
+                readForm();
+            } else if (c == ',' || c != SourceReader.EOF && Character.isWhitespace(c)) {
                 text.next();
             } else {
                 return c;
@@ -52,44 +52,44 @@ final class Edn {
         }
     }
 
-    Object form() throws IOException {
-        int c = skip();
-        if (++depth > DEPTH_MAX) {
-            throw text.error("more than " + DEPTH_MAX + " nested forms");
+    Object readForm() throws IOException {
+        int c = skipToNextForm();
+        if (++depth > MAX_DEPTH) {
+            throw text.error("more than " + MAX_DEPTH + " nested forms");
         }
         Object form = switch (c) {
-            case SourceReader.END -> throw text.error("the text ends within a form");
-            case '"' -> text.quoted();
-            case '[' -> list(']');
-            case '(' -> list(')');
-            case '{' -> map();
-            case '#' -> tagged();
+            case SourceReader.EOF -> throw text.error("the text ends within a form");
+            case '"' -> text.readQuotedString();
+            case '[' -> readList(']');
+            case '(' -> readList(')');
+            case '{' -> readMap();
+            case '#' -> readTaggedForm();
             case ']', ')', '}' -> throw text.error("'" + (char) c + "' closes nothing here");
-            default -> word();
+            default -> readAtom();
         };
         depth--;
         return form;
     }
 
-    private List<Object> list(char close) throws IOException {
+    private List<Object> readList(char close) throws IOException {
         int line = text.line();
         int column = text.column();
         text.next();
         List<Object> items = new ArrayList<>();
-        for (int c = skip(); c != close; c = skip()) {
-            if (c == SourceReader.END) {
+        for (int c = skipToNextForm(); c != close; c = skipToNextForm()) {
+            if (c == SourceReader.EOF) {
                 throw new HistoryFormatException(line, column, "this is never closed by '" + close + "'");
             }
-            items.add(form());
+            items.add(readForm());
         }
         text.next();
         return items;
     }
 
-    private Map<Object, Object> map() throws IOException {
+    private Map<Object, Object> readMap() throws IOException {
         int line = text.line();
         int column = text.column();
-        List<Object> items = list('}');
+        List<Object> items = readList('}');
         if (items.size() % 2 != 0) {
             throw new HistoryFormatException(line, column, "the last key of the map has no value");
         }
@@ -100,23 +100,23 @@ final class Edn {
         return map;
     }
 
-    private Object tagged() throws IOException {
+    private Object readTaggedForm() throws IOException {
         text.next();
         if (text.peek() == '{') {
-            return list('}');
+            return readList('}');
         }
-        String tag = text.name(ENDS);
-        Object form = form();
+        String tag = text.readToken(DELIMITERS);
+        Object form = readForm();
         boolean pair = tag.endsWith("Tuple") || tag.endsWith("MapEntry");
         return pair && form instanceof Map<?, ?> record ? new ArrayList<>(record.values()) : form;
     }
 
-    private Object word() throws IOException {
+    private Object readAtom() throws IOException {
         int line = text.line();
         int column = text.column();
-        String name = text.name(ENDS);
+        String name = text.readToken(DELIMITERS);
         try {
-            return word(name);
+            return parseAtom(name);
         } catch (NumberFormatException e) {
             throw new HistoryFormatException(line, column, name.replaceFirst("N$", "") + " is too large");
         }
@@ -127,7 +127,7 @@ final class Edn {
      *
      * @throws NumberFormatException if the token is an integer that does not fit in a long
      */
-    static Object word(String name) {
+    static Object parseAtom(String name) {
         char first = name.charAt(0);
         boolean signed = name.length() > 1 && (first == '-' || first == '+');
         if (Character.isDigit(signed ? name.charAt(1) : first)) {
@@ -144,7 +144,7 @@ final class Edn {
             case "nil" -> null;
             case "true" -> true;
             case "false" -> false;
-            default -> new Word(name);
+            default -> new Symbol(name);
         };
     }
 }

@@ -1,0 +1,76 @@
+package kvctl.check;
+
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Detects whether a space-separated history table without a header has a key column before the value. Values may
+ * contain spaces too, so the decision is based on invocations that carry no value: {@code get x} or {@code get x nil}
+ * has a key, whereas {@code get} or {@code get nil} does not.
+ */
+final class KeyColumnDetector {
+    private static final int LEADING_COLUMNS = 3;
+
+    /** The evidence that a single table row gives about the presence of a key column. */
+    private enum Evidence {
+        NONE,
+        KEY,
+        NO_KEY,
+        AMBIGUOUS
+    }
+
+    private KeyColumnDetector() {}
+
+    static boolean hasKeyColumn(List<TableHistory.Row> rows) throws HistoryFormatException {
+        Map<Evidence, TableHistory.Row> firstRowByEvidence = new EnumMap<>(Evidence.class);
+        boolean hasEnoughCells = false;
+        for (TableHistory.Row row : rows) {
+            List<String> cells = TableTokenizer.split(row.text(), ' ');
+            hasEnoughCells |= cells.size() > LEADING_COLUMNS + 1;
+            firstRowByEvidence.putIfAbsent(classifyRow(cells), row);
+        }
+        if (!hasEnoughCells
+                || !firstRowByEvidence.containsKey(Evidence.KEY)
+                        && !firstRowByEvidence.containsKey(Evidence.AMBIGUOUS)) {
+            return false;
+        }
+        TableHistory.Row ambiguousRow =
+                firstRowByEvidence.getOrDefault(Evidence.AMBIGUOUS, firstRowByEvidence.get(Evidence.NO_KEY));
+        if (ambiguousRow != null) {
+            throw new HistoryFormatException(
+                            ambiguousRow.line(),
+                            ambiguousRow.column(),
+                            "it is unclear where the key ends if there are only blanks: put tabs between the columns, "
+                                    + "or"
+                                    + TableHistory.HEADER_HINT)
+                    .inFile(ambiguousRow.source());
+        }
+        return true;
+    }
+
+    private static Evidence classifyRow(List<String> cells) {
+        boolean isInvocation = cells.size() >= LEADING_COLUMNS
+                && Event.normalizeKeyword(cells.get(1)).equals("invoke");
+        Operation.Kind kind = isInvocation ? EventHistory.parseKind(Event.normalizeKeyword(cells.get(2))) : null;
+        if (kind == null) {
+            return Evidence.NONE;
+        }
+        List<String> arguments = cells.subList(LEADING_COLUMNS, cells.size());
+        boolean takesNoValue = kind == Operation.Kind.GET || kind == Operation.Kind.DELETE;
+        if (arguments.isEmpty()
+                || TableTokenizer.isCollection(arguments.get(0))
+                || takesNoValue && TableTokenizer.isNullLiteral(TableTokenizer.unquote(arguments.get(0)))) {
+            return Evidence.NO_KEY;
+        } else if (arguments.size() == 1) {
+            return takesNoValue ? Evidence.KEY : Evidence.NO_KEY;
+        } else if (takesNoValue) {
+            return arguments.size() == 2 && TableTokenizer.isNullLiteral(TableTokenizer.unquote(arguments.get(1)))
+                    ? Evidence.KEY
+                    : Evidence.AMBIGUOUS;
+        }
+        return kind == Operation.Kind.CAS && TableTokenizer.isCollection(arguments.get(1))
+                ? Evidence.KEY
+                : Evidence.NONE;
+    }
+}

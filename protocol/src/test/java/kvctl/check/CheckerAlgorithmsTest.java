@@ -1,0 +1,187 @@
+package kvctl.check;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.List;
+import kvctl.check.HistoryGenerator.ResponseMetadata;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/**
+ * Tests the linearizability checking algorithms against a brute-force checker, and on histories that are linearizable
+ * by construction.
+ */
+class CheckerAlgorithmsTest {
+    private static final Budget BUDGET = Budget.steps(1_000_000);
+
+    @ParameterizedTest
+    @EnumSource
+    void allAlgorithmsAgreeWithBruteForceOnSmallHistories(ResponseMetadata form) {
+        int violations = 0;
+        int decidedByLog = 0;
+        int foundWithoutSearch = 0;
+        int decidedByVersions = 0;
+        for (int seed = 0; seed < 10_000; seed++) {
+            List<Operation> history = generateSmallHistory(seed, form);
+            Verdict.Kind expected = BruteForceChecker.isLinearizable(history) ? Verdict.Kind.OK : Verdict.Kind.VIOLATED;
+            String description = "seed " + seed + " " + history;
+            assertThat(new LinearizationSearch("k", history, BUDGET)
+                            .run(Register.INITIAL)
+                            .kind())
+                    .as("search, %s", description)
+                    .isEqualTo(expected);
+            assertThat(Linearizability.checkBySearch("k", history, BUDGET).kind())
+                    .as("search that looks who was seen, %s", description)
+                    .isEqualTo(expected);
+            Verdict byStaleValue = StaleValueChecker.check("k", ObservedWrites.inferEndTimes(history));
+            if (byStaleValue != null) {
+                assertThat(expected).as("last write, %s", description).isEqualTo(Verdict.Kind.VIOLATED);
+                foundWithoutSearch++;
+            }
+            Verdict byVersions = VersionOrderChecker.check("k", history);
+            if (byVersions != null) {
+                assertThat(byVersions.kind()).as("versioned, %s", description).isEqualTo(expected);
+                decidedByVersions++;
+            }
+            if (LogOrderChecker.isValidLinearization(history)) {
+                assertThat(expected).as("witness, %s", description).isEqualTo(Verdict.Kind.OK);
+                decidedByLog++;
+            }
+            assertThat(Linearizability.check(new History(history)).kind())
+                    .as("all together, %s", description)
+                    .isEqualTo(expected);
+            violations += expected == Verdict.Kind.VIOLATED ? 1 : 0;
+        }
+        boolean versions = form == ResponseMetadata.ALL || form == ResponseMetadata.VERSIONS;
+        assertThat(violations).as("violated").isBetween(versions ? 1_000 : 300, 9_000);
+        assertThat(foundWithoutSearch).as("convicted without a search").isGreaterThan(versions ? 400 : violations / 2);
+        assertThat(decidedByVersions).as("decided by versions").isGreaterThanOrEqualTo(versions ? 9_000 : 0);
+        assertThat(decidedByLog)
+                .as("decided by the log")
+                .isGreaterThanOrEqualTo(form == ResponseMetadata.ALL ? 3_000 : 0);
+    }
+
+    private static List<Operation> generateSmallHistory(int seed, ResponseMetadata form) {
+        HistoryGenerator generator = new HistoryGenerator(seed, seed % 3, form);
+        List<Operation> history =
+                generator.generateLinearizable("k", 2 + seed % 6, 50 + seed % 400, seed % 2 == 0 ? 0 : 30);
+        for (int i = 0; i < seed % 3; i++) {
+            history = generator.mutate(history);
+        }
+        return new ArrayList<>(new History(history).partitionByKey().getOrDefault("k", List.of()));
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void linearizableHistoriesPass(ResponseMetadata form) {
+        for (int seed = 0; seed < 50; seed++) {
+            List<Operation> all = new ArrayList<>();
+            HistoryGenerator generator = new HistoryGenerator(seed, seed % 4, form);
+            for (int key = 0; key < 5; key++) {
+                all.addAll(generator.generateLinearizable("k" + key, 200, 400, 2));
+            }
+            Verdict verdict = Linearizability.check(new History(all));
+            assertThat(verdict.kind()).as("seed %d: %s", seed, verdict).isEqualTo(Verdict.Kind.OK);
+        }
+    }
+
+    @Test
+    void historyWithoutUnknownOutcomesIsDecidedByLogOrder() {
+        for (int seed = 0; seed < 200; seed++) {
+            List<Operation> history =
+                    new HistoryGenerator(seed, seed % 4, ResponseMetadata.ALL).generateLinearizable("k", 100, 400, 0);
+            Verdict verdict = Linearizability.check(new History(history));
+            assertThat(verdict.kind()).isEqualTo(Verdict.Kind.OK);
+            assertThat(verdict.counts().byWitness()).isEqualTo(1);
+        }
+    }
+
+    /** When another group responds to a retried write, the response carries an index from the original group's log. */
+    @Test
+    void E7_mismatchedLogOrderIsNotAViolation() {
+        List<Operation> history = List.of(
+                Call.put(1, "k", "a", 0).written(10, 1).at(2, 900),
+                Call.get(1, "k", 20).read(30, "a", 1).at(2, 5));
+        assertThat(LogOrderChecker.isValidLinearization(history)).isFalse();
+        Verdict verdict = Linearizability.check(new History(history));
+        assertThat(verdict.kind()).isEqualTo(Verdict.Kind.OK);
+        assertThat(verdict.counts().byVersions()).isEqualTo(1);
+    }
+
+    @Test
+    void observedIndeterminateWriteGetsEndTimeOfRead() {
+        Operation indeterminate = Call.append(1, "k", "b", 5).unknown();
+        Operation read = Call.get(2, "k", 30).read(40, "abc", Operation.NOT_TOLD);
+        Operation put = Call.put(3, "k", "a", 0).written(10, Operation.NOT_TOLD);
+        Operation end = Call.append(3, "k", "c", 12).written(20, Operation.NOT_TOLD);
+        assertThat(ObservedWrites.inferEndTimes(List.of(put, indeterminate, end, read))
+                        .get(1)
+                        .endNs())
+                .isEqualTo(40);
+        Operation other = Call.append(4, "k", "bc", 12).unknown();
+        assertThat(ObservedWrites.inferEndTimes(List.of(put, indeterminate, end, read, other))
+                        .get(1)
+                        .endNs())
+                .as("another may have written the same")
+                .isEqualTo(Operation.OPEN);
+    }
+
+    @Test
+    void versionCheckAcceptsIndeterminateWriteObservedLater() {
+        List<Operation> history = List.of(
+                Call.put(1, "k", "a", 0).unknown(),
+                Call.append(2, "k", "b", 10).written(20, 5),
+                Call.get(2, "k", 30).read(40, "b", 5),
+                Call.get(2, "k", 50).read(60, "a", 9));
+        assertThat(VersionOrderChecker.check("k", history)).isEqualTo(Verdict.OK);
+    }
+
+    @Test
+    void violationIndependentOfIndeterminateWritesNeedsNoSearch() {
+        Operation a = Call.put(1, "k", "a", 0).written(10, 3);
+        Operation b = Call.put(1, "k", "b", 20).written(30, 4);
+        assertViolationFoundByVersions(a, b, Call.get(2, "k", 40).read(50, "a", 3));
+        assertViolationFoundByVersions(a, b, Call.get(2, "k", 40).read(50, "z", 4));
+        assertViolationFoundByVersions(a, b, Call.get(2, "k", 40).read(50, null, 0));
+        assertViolationFoundByVersions(
+                Call.append(1, "k", "a", 0).written(10, 3),
+                Call.get(2, "k", 20).read(30, "xa", 3),
+                Call.get(2, "k", 40).read(50, "ya", 3));
+    }
+
+    private static void assertViolationFoundByVersions(Operation... operations) {
+        List<Operation> history = new ArrayList<>(List.of(operations));
+        for (int i = 0; i < 40; i++) {
+            history.add(Call.append(10 + i, "k", "x" + i, 0).unknown());
+        }
+        Verdict verdict = Linearizability.check(new History(history));
+        assertThat(verdict.kind()).isEqualTo(Verdict.Kind.VIOLATED);
+        assertThat(verdict.counts().byVersions()).isEqualTo(1);
+    }
+
+    @Test
+    void linearizedSetContainsExactlyTheAddedIds() {
+        LinearizedSet linearized = new LinearizedSet(1);
+        List<Integer> order = new ArrayList<>();
+        for (int id = 64; id < 300; id += 2) {
+            order.add(id + 1);
+            order.add(id);
+        }
+        order.add(3);
+        for (int i = 0; i < order.size(); i++) {
+            assertThat(linearized.contains(order.get(i))).isFalse();
+            linearized = linearized.with(order.get(i));
+            assertThat(linearized.contains(order.get(i))).isTrue();
+            assertThat(linearized.contains(order.get(0))).isTrue();
+        }
+        assertThat(linearized.contains(4)).isFalse();
+        assertThat(linearized.contains(300)).isFalse();
+        LinearizedSet reversed = new LinearizedSet(1);
+        for (int i = order.size() - 1; i >= 0; i--) {
+            reversed = reversed.with(order.get(i));
+        }
+        assertThat(reversed).isEqualTo(linearized).hasSameHashCodeAs(linearized);
+    }
+}

@@ -1,0 +1,385 @@
+package kvctl.protocol;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.stream.Stream;
+
+/**
+ * Generates test data for the codecs: at least one frame of every type, with random field values derived from a seed.
+ */
+final class SampleFrames {
+    private final SplittableRandom random;
+
+    SampleFrames(long seed) {
+        random = new SplittableRandom(seed);
+    }
+
+    List<Frame> allFrames() {
+        List<Frame> frames = new ArrayList<>();
+        for (Request request : requests()) {
+            frames.add(new Frame.Ask(randomLong(), randomLong(), request));
+        }
+        for (Response response : responses()) {
+            frames.add(new Frame.Answer(randomLong(), response));
+        }
+        for (Hello.Role role : Hello.Role.values()) {
+            frames.add(new Hello(
+                    role, randomText(), randomInt(), randomText(), randomLong(), randomInt(), randomInt(), 0, ""));
+        }
+        frames.add(Hello.ofClient(randomText(), randomText()).placedAt(1 + randomInt() / 2));
+        frames.add(Hello.ofClient(randomText(), randomText()).withToken("t" + randomText()));
+        for (HelloReply.Code code : HelloReply.Code.values()) {
+            frames.add(new HelloReply.Refused(code, randomText()));
+        }
+        frames.add(new HelloReply.Accepted(randomInt(), randomText(), randomInt(), randomText(), randomLong(), null));
+        frames.add(new HelloReply.Accepted(
+                randomInt(), randomText(), randomInt(), randomText(), randomLong(), shardMap()));
+        frames.add(new Frame.Peer(new BytesReader(randomBytes())));
+        frames.add(new Frame.Failure(randomText()));
+        return frames;
+    }
+
+    private List<Request> requests() {
+        List<Request> requests = new ArrayList<>();
+        for (Op op : Op.values()) {
+            if (op.readsKey()) {
+                requests.add(new Request.Get(op, randomBytes()));
+            } else if (op.writes()) {
+                requests.add(Request.Write.of(op, requestId(), randomBytes(), randomLong(), randomBytes()));
+            }
+        }
+        requests.addAll(List.of(
+                new Request.Scan(random.nextInt(Limits.MAX_SHARDS), randomBytes(), randomBytes(), randomInt()),
+                new Request.ReadAs(new Request.Get(randomBytes()), freshness()),
+                new Request.ReadAs(
+                        new Request.Scan(random.nextInt(Limits.MAX_SHARDS), randomBytes(), randomBytes(), randomInt()),
+                        freshness()),
+                new Request.AckBy(new Request.Append(requestId(), randomBytes(), randomBytes()), Ack.LEADER),
+                new Request.AckBy(new Request.Delete(requestId(), randomBytes()), Ack.QUORUM),
+                new Request.ReadView(random.nextInt(Limits.MAX_SHARDS), random.nextLong(), randomBytes()),
+                new Request.Restore(
+                        requestId(), random.nextInt(Limits.MAX_SHARDS), randomLong(), List.of(row(), row())),
+                new Request.Restore(requestId(), 0, randomLong(), List.of(row(), rowWithTtl())),
+                new Request.Transact(requestId(), txn()),
+                new Request.Watch(
+                        random.nextInt(Limits.MAX_SHARDS),
+                        KeyEvent.Scope.PREFIX,
+                        randomBytes(),
+                        Request.Watch.NOW,
+                        randomLong()),
+                new Request.Watch(0, KeyEvent.Scope.MESSAGES, randomBytes(), randomInt(), randomLong()),
+                new Request.GetMap(),
+                new Request.GetStatus(),
+                new Request.TransferLeadership(randomInt(), randomInt()),
+                new Request.Reconfigure(
+                        randomLong(), random.nextLong(), randomLong(), random.nextBoolean(), joinChange()),
+                new Request.Reconfigure(
+                        randomLong(), randomLong(), 0, false, new Change.Leave(List.of(randomText(), randomText()))),
+                new Request.Reconfigure(
+                        randomLong(), randomLong(), 0, false, new Change.Move(randomInt(), randomText())),
+                new Request.GetConfiguration(randomLong()),
+                new Request.SteerMoves(null, 1 + randomLong() / 2),
+                new Request.SteerMoves(true, 0),
+                new Request.SteerMoves(false, -1),
+                new Request.GetShards(),
+                new Request.GetVersion(),
+                new Request.GetSight(randomLong()),
+                new Request.GetEntryTexts(random.nextInt(Limits.MAX_ENTRY_SUMMARIES + 1)),
+                new Request.Campaign(randomInt()),
+                new Request.CasValue(requestId(), randomBytes(), randomBytes(), randomBytes()),
+                new Request.Send(randomBytes()),
+                new Request.Explain(random.nextLong(), new Request.Get(randomBytes())),
+                new Request.Explain(random.nextLong(), new Request.Append(requestId(), randomBytes(), randomBytes())),
+                new Request.GetWay(random.nextLong()),
+                new Request.InjectFault(randomText(), randomText(), faults(), randomLong(), random.nextLong()),
+                new Request.HealFaults(randomText()),
+                new Request.GetVitals(),
+                new Request.NoteBackup(),
+                new Request.ListFaults(),
+                new Request.SendProbe(randomInt(), randomLong()),
+                new Request.GetProbes()));
+        return requests;
+    }
+
+    private List<Response> responses() {
+        List<Response> responses = new ArrayList<>(List.of(
+                new Response.Value(randomBytes(), randomLong(), randomInt(), randomLong()),
+                new Response.NotFound(randomLong(), randomInt(), randomLong()),
+                new Response.Written(
+                        randomLong(), random.nextInt(Limits.MAX_VALUE_BYTES + 1), randomInt(), randomLong()),
+                new Response.Unchanged(randomLong(), randomLong(), randomInt(), randomLong()),
+                new Response.Page(List.of(row(), row()), random.nextBoolean(), randomLong(), randomInt(), randomLong()),
+                new Response.ViewPage(
+                        random.nextLong(),
+                        new Response.Page(List.of(row()), true, randomLong(), randomInt(), randomLong())),
+                new Response.Counted(randomLong(), randomBytes(), randomLong(), randomInt(), randomLong()),
+                new Response.Relaxed(
+                        consistencyLevel(),
+                        new Response.Counted(randomLong(), randomBytes(), randomLong(), randomInt(), randomLong()),
+                        randomLong(),
+                        0,
+                        1),
+                new Response.Page(List.of(), random.nextBoolean(), randomLong(), randomInt(), randomLong()),
+                new Response.Relaxed(
+                        consistencyLevel(),
+                        new Response.Value(randomBytes(), randomLong(), randomInt(), randomLong()),
+                        randomLong(),
+                        -1,
+                        0),
+                new Response.Relaxed(
+                        consistencyLevel(),
+                        new Response.NotFound(randomLong(), randomInt(), randomLong()),
+                        randomLong(),
+                        randomInt(),
+                        randomLong()),
+                new Response.Accepted(randomLong(), randomInt(), randomLong()),
+                new Response.Value(randomBytes(), randomLong(), randomInt(), randomLong(), 1L + randomInt()),
+                new Response.Relaxed(
+                        consistencyLevel(),
+                        new Response.Page(List.of(rowWithTtl(), row()), true, 0, randomInt(), 0),
+                        1,
+                        1,
+                        1),
+                new Response.ViewPage(randomLong(), new Response.Page(List.of(rowWithTtl()), false, 0, randomInt(), 0)),
+                new Response.Committed(randomLong(), random.nextLong(), randomInt(), randomLong()),
+                new Response.Unmet(randomInt(), randomLong(), randomLong(), randomInt(), randomLong()),
+                new Response.Events(keyEvents(), randomLong(), randomInt(), randomLong()),
+                new Response.MapReply(shardMap()),
+                new Response.StatusReply(nodeStatus()),
+                new Response.VersionReply(randomText()),
+                new Response.SightReply(diagnostics()),
+                new Response.EntryTextsReply(
+                        List.of(new EntryText(randomInt(), randomLong(), randomLong(), randomText()))),
+                new Response.WayReply(new Way(
+                        randomInt(),
+                        randomLong(),
+                        randomLong(),
+                        List.of(new Way.Step(randomText(), randomInt(), randomLong())))),
+                new Response.Reconfigured(configuration(), configuration(), randomText()),
+                new Response.ConfigurationReply(configuration(), random.nextInt(Limits.MAX_SHARDS)),
+                new Response.VitalsReply(new Vitals(
+                        randomLong(),
+                        randomLong(),
+                        randomLong(),
+                        randomLong(),
+                        random.nextBoolean() ? new Tls.Ends(randomLong(), randomLong()) : null,
+                        List.of(new Vitals.Link(randomText(), random.nextBoolean(), randomText())),
+                        List.of(new FileFlaw(random.nextBoolean(), randomText(), randomText(), randomText())))),
+                new Response.ShardsReply(List.of(shardStatus(), shardStatus())),
+                new Response.FaultsReply(List.of(
+                        new FaultStatus(
+                                randomText(),
+                                randomText(),
+                                random.nextLong(),
+                                randomLong(),
+                                randomLong(),
+                                faultRulesWithCounters()),
+                        new FaultStatus(randomText(), randomText(), random.nextLong(), randomLong(), 0, List.of()))),
+                new Response.ProbesReply(List.of(
+                        new Response.Probe(randomInt(), randomLong(), randomLong()),
+                        new Response.Probe(randomInt(), randomLong(), 0))),
+                new Response.Ok()));
+        for (Response.Code code : Response.Code.values()) {
+            responses.add(new Response.Refused(code, randomText(), randomInt()));
+        }
+        return responses;
+    }
+
+    private Response.Row rowWithTtl() {
+        return new Response.Row(randomBytes(), randomBytes(), randomLong(), 1L + randomInt());
+    }
+
+    private Txn txn() {
+        return new Txn(
+                Stream.of(Txn.Test.values())
+                        .map(test -> new Txn.Condition(test, randomBytes(), randomLong(), randomBytes()))
+                        .toList(),
+                Stream.of(Txn.Action.values())
+                        .map(action -> new Txn.Write(action, randomBytes(), randomBytes(), random.nextLong()))
+                        .toList());
+    }
+
+    private List<KeyEvent> keyEvents() {
+        return Stream.of(KeyEvent.Kind.values())
+                .map(kind -> new KeyEvent(kind, randomBytes(), randomBytes(), randomLong()))
+                .toList();
+    }
+
+    /** Returns one fault rule of each type. */
+    List<Fault> faults() {
+        int from = 1 + randomInt() / 2;
+        int to = from + 1;
+        int probability = 1 + random.nextInt(Fault.CERTAIN);
+        int ms = 1 + random.nextInt(Fault.MS_MAX);
+        int rate = Fault.RATE_MIN + random.nextInt(Fault.RATE_MAX - Fault.RATE_MIN + 1);
+        return List.of(
+                new Fault.Cut(from, to),
+                new Fault.Delay(from, to, ms, random.nextInt(ms + 1)),
+                new Fault.Drop(from, to, probability),
+                new Fault.Duplicate(to, from, probability),
+                new Fault.Reorder(from, to, probability, ms),
+                new Fault.Clog(from, to),
+                new Fault.Throttle(from, to, ms),
+                new Fault.SlowDisk(from, 1 + random.nextInt(Fault.SYNC_MS_MAX)),
+                new Fault.FullDisk(from),
+                new Fault.FailingDisk(from),
+                new Fault.ClockJump(from, random.nextBoolean() ? ms : -ms),
+                new Fault.ClockRate(from, rate));
+    }
+
+    private List<FaultStatus.Rule> faultRulesWithCounters() {
+        return faults().stream()
+                .map(fault -> new FaultStatus.Rule(fault, randomLong(), randomLong()))
+                .toList();
+    }
+
+    private Freshness freshness() {
+        return new Freshness(consistencyLevel(), random.nextBoolean(), randomLong(), randomLong());
+    }
+
+    private Freshness.Level consistencyLevel() {
+        return Freshness.Level.values()[random.nextInt(Freshness.Level.values().length)];
+    }
+
+    private Change joinChange() {
+        return new Change.Join(
+                List.of(new Change.NewGroup(randomText(), List.of(randomInt(), randomInt()), randomInt())));
+    }
+
+    private Configuration configuration() {
+        int[] shardGroups = new int[1 + random.nextInt(40)];
+        for (int i = 0; i < shardGroups.length; i++) {
+            shardGroups[i] = randomInt();
+        }
+        return new Configuration(
+                randomLong(),
+                shardGroups,
+                List.of(new Configuration.Group(
+                        randomInt(), randomText(), List.of(randomInt(), randomInt()), randomInt())));
+    }
+
+    private ShardStatus shardStatus() {
+        return new ShardStatus(
+                random.nextInt(Limits.MAX_SHARDS),
+                randomInt(),
+                randomText(),
+                randomLong(),
+                randomInt(),
+                randomLong(),
+                randomLong(),
+                randomLong(),
+                randomLong(),
+                randomLong(),
+                randomLong(),
+                randomText());
+    }
+
+    private Request.Tag requestId() {
+        return new Request.Tag(randomLong(), random.nextLong(), randomLong(), randomLong());
+    }
+
+    private Response.Row row() {
+        return new Response.Row(randomBytes(), randomBytes(), randomLong());
+    }
+
+    private ShardMap shardMap() {
+        int[] shardGroups = new int[1 + random.nextInt(40)];
+        int[] movingTo = new int[shardGroups.length];
+        for (int i = 0; i < shardGroups.length; i++) {
+            shardGroups[i] = randomInt();
+            movingTo[i] = randomInt();
+        }
+        return new ShardMap(
+                randomLong(),
+                randomLong(),
+                randomText(),
+                shardGroups,
+                movingTo,
+                List.of(new ShardMap.Group(randomInt(), randomText(), List.of(randomInt(), randomInt()), randomInt())),
+                List.of(new ShardMap.Node(randomInt(), randomText(), randomText(), random.nextInt(65536))),
+                new ShardMap.Steering(random.nextBoolean(), randomLong()));
+    }
+
+    private NodeStatus nodeStatus() {
+        NodeStatus.Replica replica = new NodeStatus.Replica(
+                randomInt(),
+                randomText(),
+                randomText(),
+                randomLong(),
+                randomInt(),
+                randomLong(),
+                randomLong(),
+                randomLong(),
+                randomLong(),
+                randomLong(),
+                randomLong(),
+                List.of(new NodeStatus.Peer(randomInt(), randomLong(), random.nextBoolean())));
+        return new NodeStatus(
+                randomInt(),
+                randomText(),
+                randomLong(),
+                randomLong(),
+                randomLong(),
+                randomLong(),
+                randomLong(),
+                new NodeStatus.Store(
+                        random.nextBoolean(),
+                        randomLong(),
+                        random.nextInt(101),
+                        randomLong(),
+                        randomLong(),
+                        randomLong()),
+                List.of(replica),
+                List.of(randomText(), randomText()));
+    }
+
+    private NodeSight diagnostics() {
+        NodeSight.Replica replica = new NodeSight.Replica(
+                randomInt(),
+                randomText(),
+                randomLong(),
+                randomInt(),
+                randomInt(),
+                randomLong(),
+                randomLong(),
+                randomLong(),
+                randomLong(),
+                randomLong(),
+                randomLong(),
+                List.of(
+                        new NodeSight.Stretch(randomLong(), randomLong()),
+                        new NodeSight.Stretch(randomLong(), randomLong())),
+                randomLong(),
+                randomLong(),
+                List.of(new NodeSight.Peer(randomInt(), randomLong(), randomLong(), random.nextBoolean())));
+        NodeSight.Event event = new NodeSight.Event(
+                randomLong(),
+                randomLong(),
+                randomText(),
+                randomInt(),
+                randomLong(),
+                randomInt(),
+                randomLong(),
+                randomText());
+        return new NodeSight(randomInt(), randomLong(), List.of(replica, replica), List.of(event));
+    }
+
+    private int randomInt() {
+        return random.nextInt() >>> (1 + random.nextInt(31));
+    }
+
+    private long randomLong() {
+        return random.nextLong() >>> random.nextInt(64);
+    }
+
+    private String randomText() {
+        return random.nextBoolean() ? "" : "dé\uD83D\uDE00lhi-" + random.nextInt(1000);
+    }
+
+    byte[] randomBytes() {
+        byte[] bytes = new byte[random.nextInt(50)];
+        random.nextBytes(bytes);
+        return bytes;
+    }
+}
