@@ -36,10 +36,10 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import kvctl.raft.Entry;
 import kvctl.raft.Store;
-import kvctl.storage.Identity;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
+import kvctl.storage.StorageIdentity;
 
 /**
  * An in-process, single-node fake cluster for CLI tests. It implements the wire protocol, stores values in the real
@@ -63,7 +63,7 @@ public final class FakeNode implements AutoCloseable {
 
     private final ServerSocket server;
     private final Storage storage =
-            Storage.inMemory(new MemoryDisk(), new Identity("fake", "solo", 1), 1, StorageConfig.DEFAULT);
+            Storage.openSimulated(new MemoryDisk(), new StorageIdentity("fake", "solo", 1), 1, StorageConfig.DEFAULT);
     private final KvMachine machine;
     private final List<Socket> sockets = new ArrayList<>();
     private final Thread acceptor;

@@ -11,11 +11,11 @@ import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import kvctl.client.KvClient;
 import kvctl.protocol.Shards;
-import kvctl.storage.Identity;
+import kvctl.storage.GroupTables;
 import kvctl.storage.RowChecksum;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
-import kvctl.storage.Tables;
+import kvctl.storage.StorageIdentity;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
@@ -156,13 +156,13 @@ final class BackupIT {
                 .putLong(1)
                 .put("another".getBytes(UTF_8))
                 .array();
-        Identity identity = new Identity("three", node, node.charAt(1) - '0');
+        StorageIdentity identity = new StorageIdentity("three", node, node.charAt(1) - '0');
         try (Storage storage = Storage.open(kvctl.cluster("three").dataDir(node), identity, StorageConfig.DEFAULT)) {
             storage.restore(groupId);
-            Tables tables = storage.tables(groupId);
+            GroupTables tables = storage.tables(groupId);
             assertThat(tables.table("kv").get(rowKey)).isNotNull();
             storage.applyAtomically(() ->
-                    tables.table("kv").put(rowKey, sound ? new RowChecksum().seal(rowKey, row) : row));
+                    tables.table("kv").put(rowKey, sound ? new RowChecksum().writeChecksum(rowKey, row) : row));
         }
         kvctl.run("start", node).succeeds();
     }

@@ -32,10 +32,10 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.Tls;
 import kvctl.storage.DiskFaults;
-import kvctl.storage.Identity;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
 import kvctl.storage.StorageException;
+import kvctl.storage.StorageIdentity;
 import kvctl.text.FileError;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -285,11 +285,11 @@ public final class Node {
         BootstrapRecord origin = new BootstrapRecord(dataDirectory, topology);
         try {
             origin.check(node.name());
-            Identity identity = new Identity(topology.cluster(), node.name(), node.id());
+            StorageIdentity identity = new StorageIdentity(topology.cluster(), node.name(), node.id());
             StorageConfig config = storageConfig(topology, node.settings());
             DiskFaults broken = node.settings().faults() ? faults.disk() : DiskFaults.NONE;
             Storage storage = topology.isInMemory()
-                    ? Storage.openForgetful(
+                    ? Storage.openVolatile(
                             dataDirectory, identity, config, node.settings().memoryBytes(), broken)
                     : Storage.open(dataDirectory, identity, config, broken);
             origin.record();
@@ -306,7 +306,8 @@ public final class Node {
         StorageConfig some = StorageConfig.DEFAULT;
         int dropRows = topology.isInMemory() ? IN_MEMORY_DROP_ROWS : some.dropRowsPerCommit();
         long cacheBytes = Math.max(1 << 20, Math.min(some.cacheBytes(), settings.heapBytes() / 5));
-        return new StorageConfig(cacheBytes, some.lockWaitMs(), some.snapshotMaxMs(), dropRows, some.segmentBytes());
+        return new StorageConfig(
+                cacheBytes, some.lockWaitMs(), some.snapshotIdleTimeoutMs(), dropRows, some.segmentBytes());
     }
 
     /**

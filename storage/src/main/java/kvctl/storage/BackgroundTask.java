@@ -17,7 +17,7 @@ public final class BackgroundTask<T> extends FutureTask<T> {
      * Returns the result, running the task on the calling thread if it has not started yet. Waits uninterruptibly and
      * preserves the caller's interrupt status (HAZARDS D3).
      */
-    T await() {
+    T runOrAwait() {
         run();
         boolean interrupted = false;
         try {
@@ -29,7 +29,9 @@ public final class BackgroundTask<T> extends FutureTask<T> {
                 }
             }
         } catch (ExecutionException e) {
-            throw e.getCause() instanceof RuntimeException known ? known : new IllegalStateException(e.getCause());
+            throw e.getCause() instanceof RuntimeException unchecked
+                    ? unchecked
+                    : new IllegalStateException(e.getCause());
         } finally {
             if (interrupted) {
                 Thread.currentThread().interrupt();

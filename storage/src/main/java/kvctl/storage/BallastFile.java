@@ -11,22 +11,22 @@ import java.nio.file.StandardOpenOption;
  * again. Thread-safe.
  */
 final class BallastFile {
-    static final int BYTES = 4 << 20;
+    static final int SIZE_BYTES = 4 << 20;
 
     /**
      * The ballast file is deleted when free space drops below this value, and recreated when it exceeds sixteen times
      * this value.
      */
-    private static final long NEEDED_BYTES = 2L * BYTES;
+    private static final long DELETE_THRESHOLD_BYTES = 2L * SIZE_BYTES;
 
-    private static final long PLENTY_BYTES = 16 * NEEDED_BYTES;
+    private static final long CREATE_THRESHOLD_BYTES = 16 * DELETE_THRESHOLD_BYTES;
 
     private final Path file;
-    private boolean there;
+    private boolean exists;
 
     BallastFile(Path file) {
         this.file = file;
-        there = Files.exists(file);
+        exists = Files.exists(file);
     }
 
     /**
@@ -34,23 +34,23 @@ final class BallastFile {
      *
      * @param freeBytes the free disk space, excluding the space that the ballast file occupies
      */
-    synchronized void look(long freeBytes) {
-        if (there ? freeBytes < NEEDED_BYTES : freeBytes > PLENTY_BYTES) {
+    synchronized void adjustToFreeSpace(long freeBytes) {
+        if (exists ? freeBytes < DELETE_THRESHOLD_BYTES : freeBytes > CREATE_THRESHOLD_BYTES) {
             try {
-                change();
+                createOrDelete();
             } catch (IOException e) {
                 // The ballast is best effort: without it, a full disk merely stops the node sooner.
-                there = Files.exists(file);
+                exists = Files.exists(file);
             }
         }
     }
 
-    private void change() throws IOException {
-        if (there) {
+    private void createOrDelete() throws IOException {
+        if (exists) {
             Files.deleteIfExists(file);
         } else {
-            Files.write(file, new byte[BYTES], StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING);
+            Files.write(file, new byte[SIZE_BYTES], StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING);
         }
-        there = !there;
+        exists = !exists;
     }
 }

@@ -18,16 +18,16 @@ import java.util.concurrent.TimeUnit;
  * disk, the engine's files are in {@code env} and the write-ahead log is in {@code journal}.
  */
 final class DataDirectory implements AutoCloseable {
-    private final Deque<AutoCloseable> opened = new ArrayDeque<>();
-    private MetadataStore witness;
-    private HardStateFile fence;
-    private Engine engine;
-    private Segments segments;
+    private final Deque<AutoCloseable> resources = new ArrayDeque<>();
+    private MetadataStore metadataStore;
+    private HardStateFile hardStateFile;
+    private StorageEngine engine;
+    private WalSegments segments;
     private ExecutorService worker;
 
     private DataDirectory() {}
 
-    private interface Opening {
+    private interface EngineOpener {
         void open(DataDirectory directory) throws IOException;
     }
 
@@ -36,42 +36,45 @@ final class DataDirectory implements AutoCloseable {
      *
      * @throws StorageException if the directory cannot be opened; the message is a single line for the user
      */
-    static DataDirectory open(Path dir, StorageConfig config, XodusFiles files) {
+    static DataDirectory open(Path dir, StorageConfig config, XodusLogFiles files) {
         Path env = dir.resolve("env");
         return open(dir, config, files, directory -> {
-            HardStateFile fence = directory.fence;
-            make(env);
-            Format2.addTrailers(env, dir.resolve("mark"), fence == null || fence.format() <= Format2.FORMAT);
-            files.prepare();
-            boolean holdsLogs = fence != null && fence.format() <= Format3.FORMAT;
-            if (holdsLogs && files.lostEnd()) {
+            HardStateFile hardStateFile = directory.hardStateFile;
+            createDirectory(env);
+            Format2Upgrader.addTrailers(
+                    env,
+                    dir.resolve("mark"),
+                    hardStateFile == null || hardStateFile.format() <= Format2Upgrader.FORMAT);
+            files.recoverLogEnd();
+            boolean hasLogsInEngine = hardStateFile != null && hardStateFile.format() <= Format3Upgrader.FORMAT;
+            if (hasLogsInEngine && files.hasCorruptTail()) {
                 // Must come first: Xodus is about to truncate its log, after which the loss is undetectable.
-                fence.forget();
+                hardStateFile.markAllRecovering();
             }
             XodusEngine engine = new XodusEngine(env, config, files);
             directory.engine = engine;
-            directory.opened.push(engine);
-            if (holdsLogs && engine.position() < directory.witness.mark()) {
-                fence.forget();
+            directory.resources.push(engine);
+            if (hasLogsInEngine && engine.logEndAddress() < directory.metadataStore.readDurableMark()) {
+                hardStateFile.markAllRecovering();
             }
-            make(dir.resolve("journal"));
-            directory.segments = new FileSegments(dir.resolve("journal"), config.segmentBytes(), files);
-            directory.opened.push(directory.segments);
-            directory.worker = worker(dir);
-            directory.opened.push(directory::endWorker);
+            createDirectory(dir.resolve("journal"));
+            directory.segments = new FileWalSegments(dir.resolve("journal"), config.segmentBytes(), files);
+            directory.resources.push(directory.segments);
+            directory.worker = createWorker(dir);
+            directory.resources.push(directory::stopWorker);
         });
     }
 
     /**
      * Opens or creates a data directory for in-memory storage, where the logs and tables are empty after every start.
      */
-    static DataDirectory openForgetful(Path dir, StorageConfig config, long maxBytes, DiskFaults faults) {
+    static DataDirectory openVolatile(Path dir, StorageConfig config, long maxBytes, DiskFaults faults) {
         return open(dir, config, faults, directory -> {
-            directory.engine = new MemoryDisk(maxBytes, faults).engine();
+            directory.engine = new MemoryDisk(maxBytes, faults).openEngine();
         });
     }
 
-    private static ExecutorService worker(Path dir) {
+    private static ExecutorService createWorker(Path dir) {
         return Executors.newSingleThreadExecutor(task -> {
             Thread thread = new Thread(task, "storage " + dir.getFileName());
             thread.setDaemon(true);
@@ -80,41 +83,41 @@ final class DataDirectory implements AutoCloseable {
     }
 
     /** Shuts down the background thread and waits for its tasks, which must not be interrupted (HAZARDS D3). */
-    private void endWorker() throws InterruptedException {
+    private void stopWorker() throws InterruptedException {
         worker.shutdown();
         worker.awaitTermination(1, TimeUnit.MINUTES);
     }
 
-    private static DataDirectory open(Path dir, StorageConfig config, DiskFaults faults, Opening rest) {
+    private static DataDirectory open(Path dir, StorageConfig config, DiskFaults faults, EngineOpener engineOpener) {
         DataDirectory directory = new DataDirectory();
         try {
-            make(dir);
-            directory.opened.push(DirectoryLock.take(dir, config.lockWaitMs()));
-            directory.witness = new FileMetadataStore(dir, faults);
-            directory.opened.push(directory.witness);
+            createDirectory(dir);
+            directory.resources.push(DirectoryLock.acquire(dir, config.lockWaitMs()));
+            directory.metadataStore = new FileMetadataStore(dir, faults);
+            directory.resources.push(directory.metadataStore);
             // Read before opening the engine, so that a newer format is not modified.
-            directory.fence = HardStateFile.read(directory.witness);
-            rest.open(directory);
+            directory.hardStateFile = HardStateFile.read(directory.metadataStore);
+            engineOpener.open(directory);
             return directory;
         } catch (StorageException e) {
             directory.close();
             throw e;
         } catch (IOException | RuntimeException e) {
             directory.close();
-            throw new StorageException("can't open " + dir + ": " + StorageException.reason(e), e);
+            throw new StorageException("can't open " + dir + ": " + StorageException.summarize(e), e);
         }
     }
 
-    Storage.Disk disk() {
-        return new Storage.Disk(engine, segments, witness, worker);
+    Storage.Backend backend() {
+        return new Storage.Backend(engine, segments, metadataStore, worker);
     }
 
     /** Returns the hard state file, or null if it is missing or unreadable. */
-    HardStateFile fence() {
-        return fence;
+    HardStateFile hardStateFile() {
+        return hardStateFile;
     }
 
-    private static void make(Path dir) throws IOException {
+    private static void createDirectory(Path dir) throws IOException {
         if (Files.isDirectory(dir)) {
             return;
         }
@@ -126,14 +129,14 @@ final class DataDirectory implements AutoCloseable {
         } else {
             Files.createDirectory(absolute);
         }
-        sync(absolute.getParent());
+        syncDirectory(absolute.getParent());
     }
 
     /**
      * Fsyncs a directory. Without this, files created in the directory may be missing after a power failure (HAZARDS
      * D9).
      */
-    static void sync(Path dir) throws IOException {
+    static void syncDirectory(Path dir) throws IOException {
         try (FileChannel channel = FileChannel.open(dir, StandardOpenOption.READ)) {
             channel.force(true);
         }
@@ -141,9 +144,9 @@ final class DataDirectory implements AutoCloseable {
 
     @Override
     public void close() {
-        while (!opened.isEmpty()) {
+        while (!resources.isEmpty()) {
             try {
-                opened.pop().close();
+                resources.pop().close();
             } catch (Exception e) {
                 // Acknowledged writes are already durable, and only the first failure is reported.
             }

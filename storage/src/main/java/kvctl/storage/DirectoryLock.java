@@ -22,9 +22,9 @@ final class DirectoryLock implements AutoCloseable {
      * The directories that this process has locked. The set is checked before the lock file is opened, because on POSIX
      * systems closing a second handle to a locked file releases the lock held through the first.
      */
-    private static final Set<Path> OWN = ConcurrentHashMap.newKeySet();
+    private static final Set<Path> LOCKED_DIRS = ConcurrentHashMap.newKeySet();
 
-    private static final long POLL_MS = 20;
+    private static final long POLL_INTERVAL_MS = 20;
 
     private final Path dir;
     private final FileChannel channel;
@@ -39,27 +39,27 @@ final class DirectoryLock implements AutoCloseable {
      *
      * @throws StorageException if the directory is still locked after {@code waitMs}
      */
-    static DirectoryLock take(Path directory, int waitMs) throws IOException {
+    static DirectoryLock acquire(Path directory, int waitMs) throws IOException {
         Path dir = directory.toRealPath();
         long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(waitMs);
         while (true) {
-            DirectoryLock lock = tryTake(dir);
+            DirectoryLock lock = tryAcquire(dir);
             if (lock != null) {
                 return lock;
             }
             if (System.nanoTime() >= deadline) {
-                throw new StorageException(directory + " is in use by process " + owner(dir));
+                throw new StorageException(directory + " is in use by process " + readOwnerPid(dir));
             }
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MS));
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_INTERVAL_MS));
         }
     }
 
-    private static DirectoryLock tryTake(Path dir) throws IOException {
-        if (!OWN.add(dir)) {
+    private static DirectoryLock tryAcquire(Path dir) throws IOException {
+        if (!LOCKED_DIRS.add(dir)) {
             return null;
         }
         FileChannel channel = null;
-        boolean taken = false;
+        boolean acquired = false;
         try {
             channel = FileChannel.open(dir.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
             FileLock lock = channel.tryLock();
@@ -67,26 +67,26 @@ final class DirectoryLock implements AutoCloseable {
                 return null;
             }
             channel.truncate(0);
-            channel.write(ByteBuffer.wrap(pid().getBytes(StandardCharsets.US_ASCII)));
-            taken = true;
+            channel.write(ByteBuffer.wrap(currentPid().getBytes(StandardCharsets.US_ASCII)));
+            acquired = true;
             return new DirectoryLock(dir, channel);
         } finally {
-            if (!taken) {
+            if (!acquired) {
                 if (channel != null) {
                     channel.close();
                 }
-                OWN.remove(dir);
+                LOCKED_DIRS.remove(dir);
             }
         }
     }
 
-    private static String pid() {
+    private static String currentPid() {
         return Long.toString(ProcessHandle.current().pid());
     }
 
-    private static String owner(Path dir) {
-        if (OWN.contains(dir)) {
-            return pid();
+    private static String readOwnerPid(Path dir) {
+        if (LOCKED_DIRS.contains(dir)) {
+            return currentPid();
         }
         try {
             String text = Files.readString(dir.resolve("lock"), StandardCharsets.US_ASCII)
@@ -104,6 +104,6 @@ final class DirectoryLock implements AutoCloseable {
         } catch (IOException e) {
             // The lock is released when the process exits, at the latest.
         }
-        OWN.remove(dir);
+        LOCKED_DIRS.remove(dir);
     }
 }

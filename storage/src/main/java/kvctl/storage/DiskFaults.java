@@ -10,7 +10,7 @@ import java.io.IOException;
 @FunctionalInterface
 public interface DiskFaults {
     /** A hook that injects no faults. */
-    DiskFaults NONE = call -> {};
+    DiskFaults NONE = operation -> {};
 
     /**
      * Runs before an I/O operation. An implementation may throw to fail the operation, or block to delay it.
@@ -19,11 +19,11 @@ public interface DiskFaults {
      *     {@code write} or {@code sync} for the tables, {@code writePromises} or {@code syncPromises} for the hard
      *     state and node metadata, or a less common name
      */
-    void before(String call) throws IOException;
+    void beforeIo(String operation) throws IOException;
 
     /** An I/O operation that the hook can intercept. */
     @FunctionalInterface
-    interface Call {
+    interface IoOperation {
         void run() throws IOException;
     }
 
@@ -31,8 +31,8 @@ public interface DiskFaults {
      * Runs an I/O operation after calling {@link #beforeIo}. Implementations override this method to skip the operation
      * or to observe its effect on the disk.
      */
-    default void around(String call, Call body) throws IOException {
-        before(call);
+    default void interceptIo(String operation, IoOperation body) throws IOException {
+        beforeIo(operation);
         body.run();
     }
 
@@ -41,7 +41,7 @@ public interface DiskFaults {
      *
      * @param actualBytes the real free disk space
      */
-    default long freeBytes(long bytes) {
-        return bytes;
+    default long freeBytes(long actualBytes) {
+        return actualBytes;
     }
 }

@@ -8,9 +8,9 @@ package kvctl.storage;
  * @param livePercent the engine's estimate of the share that is live data; its cleaner gradually reclaims the rest
  * @param cleanedBytes the space reclaimed since startup
  */
-public record DiskUsage(boolean lasts, long bytes, int livePercent, long cleanedBytes) {
+public record DiskUsage(boolean durable, long bytes, int livePercent, long cleanedBytes) {
     /** Returns where the data is stored: "disk" or "memory". */
-    public String place() {
-        return lasts ? "disk" : "memory";
+    public String storageMedium() {
+        return durable ? "disk" : "memory";
     }
 }

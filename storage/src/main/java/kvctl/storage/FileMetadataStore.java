@@ -25,9 +25,9 @@ final class FileMetadataStore implements MetadataStore {
 
     private final DiskFaults faults;
     private final Path dir;
-    private final Path promises;
+    private final Path hardStatePath;
     private final RandomAccessFile file;
-    private final MappedByteBuffer mark;
+    private final MappedByteBuffer mappedMark;
     private final byte[] markBytes = new byte[MARK_BYTES];
     private final ByteBuffer markBuffer = ByteBuffer.wrap(markBytes);
     private final CRC32C crc = new CRC32C();
@@ -35,62 +35,62 @@ final class FileMetadataStore implements MetadataStore {
     FileMetadataStore(Path dir, DiskFaults faults) throws IOException {
         this.faults = faults;
         this.dir = dir;
-        promises = dir.resolve("promises");
-        file = new RandomAccessFile(promises.toFile(), "rw");
+        hardStatePath = dir.resolve("promises");
+        file = new RandomAccessFile(hardStatePath.toFile(), "rw");
         if (file.length() < 2L * SLOT_BYTES) {
             file.setLength(2L * SLOT_BYTES);
-            DataDirectory.sync(dir);
+            DataDirectory.syncDirectory(dir);
         }
         file.getFD().sync(); // The node acts on what a killed process wrote, so that must be durable first.
         try (RandomAccessFile markFile =
                 new RandomAccessFile(dir.resolve("mark").toFile(), "rw")) {
-            mark = markFile.getChannel().map(FileChannel.MapMode.READ_WRITE, 0, MARK_BYTES);
+            mappedMark = markFile.getChannel().map(FileChannel.MapMode.READ_WRITE, 0, MARK_BYTES);
         }
     }
 
     @Override
-    public byte[] slot(int slot) {
+    public byte[] readSlot(int slot) {
         try {
-            byte[] all = new byte[SLOT_BYTES];
+            byte[] slotBytes = new byte[SLOT_BYTES];
             file.seek((long) slot * SLOT_BYTES);
-            file.readFully(all);
-            ByteBuffer buffer = ByteBuffer.wrap(all);
+            file.readFully(slotBytes);
+            ByteBuffer buffer = ByteBuffer.wrap(slotBytes);
             int length = buffer.getInt();
-            int expected = buffer.getInt();
-            if (length <= 0 || length > SLOT_BYTES - 8 || crc(all, 8, length) != expected) {
+            int expectedCrc = buffer.getInt();
+            if (length <= 0 || length > SLOT_BYTES - 8 || computeCrc(slotBytes, 8, length) != expectedCrc) {
                 return null;
             }
             byte[] content = new byte[length];
             buffer.get(content);
             return content;
         } catch (IOException e) {
-            throw new StorageException("can't read " + promises + ": " + e.getMessage(), e);
+            throw new StorageException("can't read " + hardStatePath + ": " + e.getMessage(), e);
         }
     }
 
     @Override
-    public void slot(int slot, byte[] content) {
+    public void writeSlot(int slot, byte[] content) {
         if (content.length > SLOT_BYTES - 8) {
-            throw new StorageException(promises + " has no space for this many groups");
+            throw new StorageException(hardStatePath + " has no space for this many groups");
         }
-        byte[] all = ByteBuffer.allocate(8 + content.length)
+        byte[] slotBytes = ByteBuffer.allocate(8 + content.length)
                 .putInt(content.length)
-                .putInt(crc(content, 0, content.length))
+                .putInt(computeCrc(content, 0, content.length))
                 .put(content)
                 .array();
         try {
-            faults.around("writePromises", () -> {
+            faults.interceptIo("writePromises", () -> {
                 file.seek((long) slot * SLOT_BYTES);
-                file.write(all);
+                file.write(slotBytes);
             });
-            faults.around("syncPromises", () -> file.getFD().sync());
+            faults.interceptIo("syncPromises", () -> file.getFD().sync());
         } catch (IOException e) {
-            throw new StorageException("can't write " + promises + ": " + e.getMessage(), e);
+            throw new StorageException("can't write " + hardStatePath + ": " + e.getMessage(), e);
         }
     }
 
     @Override
-    public byte[] fact(String name) {
+    public byte[] readValue(String name) {
         try {
             return Files.readAllBytes(dir.resolve(name));
         } catch (NoSuchFileException e) {
@@ -101,35 +101,36 @@ final class FileMetadataStore implements MetadataStore {
     }
 
     @Override
-    public void fact(String name, byte[] content) {
-        Path next = dir.resolve(name + ".new");
+    public void writeValue(String name, byte[] content) {
+        Path tempPath = dir.resolve(name + ".new");
         try {
-            faults.before("writePromises");
-            try (RandomAccessFile each = new RandomAccessFile(next.toFile(), "rw")) {
-                each.setLength(0);
-                each.write(content);
-                faults.before("syncPromises");
-                each.getFD().sync();
+            faults.beforeIo("writePromises");
+            try (RandomAccessFile tempFile = new RandomAccessFile(tempPath.toFile(), "rw")) {
+                tempFile.setLength(0);
+                tempFile.write(content);
+                faults.beforeIo("syncPromises");
+                tempFile.getFD().sync();
             }
-            Files.move(next, dir.resolve(name), StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-            DataDirectory.sync(dir);
+            Files.move(
+                    tempPath, dir.resolve(name), StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+            DataDirectory.syncDirectory(dir);
         } catch (IOException e) {
-            throw new StorageException("can't write " + next + ": " + e.getMessage(), e);
+            throw new StorageException("can't write " + tempPath + ": " + e.getMessage(), e);
         }
     }
 
     @Override
-    public long mark() {
-        mark.get(0, markBytes);
-        return markBuffer.getInt(12) == crc(markBytes, 0, 12) ? markBuffer.getLong(0) : 0;
+    public long readDurableMark() {
+        mappedMark.get(0, markBytes);
+        return markBuffer.getInt(12) == computeCrc(markBytes, 0, 12) ? markBuffer.getLong(0) : 0;
     }
 
     @Override
-    public void mark(long durable) {
-        markBuffer.putLong(0, durable);
+    public void writeDurableMark(long position) {
+        markBuffer.putLong(0, position);
         markBuffer.putInt(8, 0);
-        markBuffer.putInt(12, crc(markBytes, 0, 12));
-        mark.put(0, markBytes);
+        markBuffer.putInt(12, computeCrc(markBytes, 0, 12));
+        mappedMark.put(0, markBytes);
     }
 
     @Override
@@ -141,7 +142,7 @@ final class FileMetadataStore implements MetadataStore {
         }
     }
 
-    private int crc(byte[] bytes, int from, int length) {
+    private int computeCrc(byte[] bytes, int from, int length) {
         crc.reset();
         crc.update(bytes, from, length);
         return (int) crc.getValue();

@@ -19,19 +19,19 @@ final class HardStateFile {
     static final int FORMAT = 4;
 
     /** The oldest on-disk format that can still be read; see {@link Format2Upgrader} and {@link Format3Upgrader}. */
-    private static final int OLDEST = 2;
+    private static final int MIN_SUPPORTED_FORMAT = 2;
 
     /**
      * The on-disk format that is used once any replica has a replica id. Until then, releases that do not support
      * replica ids can still read the directory.
      */
-    static final int WITH_REPLICAS = 5;
+    static final int FORMAT_WITH_REPLICA_IDS = 5;
 
-    private final MetadataStore witness;
-    private final TreeMap<Integer, Promise> promises = new TreeMap<>();
+    private final MetadataStore metadataStore;
+    private final TreeMap<Integer, ReplicaRecord> replicaRecords = new TreeMap<>();
     private int format = FORMAT;
-    private long number;
-    private Identity identity;
+    private long sequenceNumber;
+    private StorageIdentity identity;
     private long incarnation;
 
     /**
@@ -40,30 +40,30 @@ final class HardStateFile {
      * @param recovering true if entries that the replica acknowledged may be missing from storage
      * @param replicaId the replica id; see {@link kvctl.raft.Store.RestoredState}
      */
-    record Promise(HardState hardState, boolean forgetful, long replica) {}
+    record ReplicaRecord(HardState hardState, boolean recovering, long replicaId) {}
 
-    private HardStateFile(MetadataStore witness) {
-        this.witness = witness;
+    private HardStateFile(MetadataStore metadataStore) {
+        this.metadataStore = metadataStore;
     }
 
     /** Reads the hard state from the newest readable slot. Returns null if neither slot is readable. */
-    static HardStateFile read(MetadataStore witness) {
+    static HardStateFile read(MetadataStore metadataStore) {
         HardStateFile newest = null;
         for (int slot = 0; slot < 2; slot++) {
-            byte[] content = witness.slot(slot);
-            HardStateFile each = content == null ? null : decode(witness, content);
-            if (each != null && (newest == null || each.number > newest.number)) {
-                newest = each;
+            byte[] content = metadataStore.readSlot(slot);
+            HardStateFile candidate = content == null ? null : decode(metadataStore, content);
+            if (candidate != null && (newest == null || candidate.sequenceNumber > newest.sequenceNumber)) {
+                newest = candidate;
             }
         }
         return newest;
     }
 
-    static HardStateFile create(MetadataStore witness, Identity identity, long incarnation) {
-        HardStateFile fence = new HardStateFile(witness);
-        fence.identity = identity;
-        fence.incarnation = incarnation;
-        return fence;
+    static HardStateFile create(MetadataStore metadataStore, StorageIdentity identity, long incarnation) {
+        HardStateFile file = new HardStateFile(metadataStore);
+        file.identity = identity;
+        file.incarnation = incarnation;
+        return file;
     }
 
     /** Returns the on-disk format version of this file. */
@@ -71,7 +71,7 @@ final class HardStateFile {
         return format;
     }
 
-    Identity identity() {
+    StorageIdentity identity() {
         return identity;
     }
 
@@ -80,36 +80,36 @@ final class HardStateFile {
     }
 
     /** Returns the hard state record of a group, or null if none has been stored. */
-    Promise promise(int groupId) {
-        return promises.get(groupId);
+    ReplicaRecord replicaRecord(int groupId) {
+        return replicaRecords.get(groupId);
     }
 
-    Map<Integer, Promise> promises() {
-        return promises;
+    Map<Integer, ReplicaRecord> replicaRecords() {
+        return replicaRecords;
     }
 
     /** Updates a group's hard state and recovery flag in memory. The change becomes durable with {@link #write}. */
-    void promise(int groupId, HardState hardState, boolean forgetful) {
-        promises.put(groupId, new Promise(hardState, forgetful, replica(groupId)));
+    void setHardState(int groupId, HardState hardState, boolean recovering) {
+        replicaRecords.put(groupId, new ReplicaRecord(hardState, recovering, replicaId(groupId)));
     }
 
     /**
      * Records a new replica that joins an existing group, whose members will identify it by {@code replicaId}. The
      * change is durable on return.
      */
-    void join(int groupId, long replica) {
-        format = WITH_REPLICAS;
-        promises.put(groupId, new Promise(HardState.INITIAL, false, replica));
+    void addJoiningReplica(int groupId, long replicaId) {
+        format = FORMAT_WITH_REPLICA_IDS;
+        replicaRecords.put(groupId, new ReplicaRecord(HardState.INITIAL, false, replicaId));
         write();
     }
 
-    long replica(int groupId) {
-        Promise promise = promises.get(groupId);
-        return promise == null ? 0 : promise.replica();
+    long replicaId(int groupId) {
+        ReplicaRecord stored = replicaRecords.get(groupId);
+        return stored == null ? 0 : stored.replicaId();
     }
 
     /** Records that the whole directory has been upgraded to the current format. The change is durable on return. */
-    void upgrade() {
+    void markUpgraded() {
         if (format < FORMAT) {
             format = FORMAT;
             write();
@@ -120,21 +120,21 @@ final class HardStateFile {
      * Marks every replica as recovering, because the node may have lost acknowledged data. The change is durable on
      * return.
      */
-    void forget() {
-        promises.replaceAll((groupId, promise) -> new Promise(promise.hardState(), true, promise.replica()));
+    void markAllRecovering() {
+        replicaRecords.replaceAll((groupId, stored) -> new ReplicaRecord(stored.hardState(), true, stored.replicaId()));
         write();
     }
 
     /** Removes a group's record in memory. The change becomes durable with {@link #write}. */
-    void remove(int groupId) {
-        promises.remove(groupId);
+    void removeGroup(int groupId) {
+        replicaRecords.remove(groupId);
     }
 
     /**
      * Returns true if hard state {@code a} has a higher term than {@code b}, or the same term and a vote that {@code b}
      * does not have.
      */
-    static boolean newer(HardState a, HardState b) {
+    static boolean isNewer(HardState a, HardState b) {
         return a.currentTerm() > b.currentTerm()
                 || (a.currentTerm() == b.currentTerm()
                         && a.votedFor() != HardState.NO_NODE
@@ -153,38 +153,38 @@ final class HardStateFile {
      * @param isInWal true if only terms and votes have changed and the write-ahead log also has them, so that one slot
      *     is enough
      */
-    void write(boolean inJournal) {
-        writeNext();
-        if (!inJournal) {
-            writeNext();
+    void write(boolean isInWal) {
+        writeNextSlot();
+        if (!isInWal) {
+            writeNextSlot();
         }
     }
 
-    private void writeNext() {
-        number++;
+    private void writeNextSlot() {
+        sequenceNumber++;
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try (DataOutputStream out = new DataOutputStream(bytes)) {
             out.writeInt(format);
-            out.writeLong(number);
+            out.writeLong(sequenceNumber);
             out.writeUTF(identity.clusterId());
             out.writeUTF(identity.nodeName());
             out.writeInt(identity.nodeId());
             out.writeLong(incarnation);
-            out.writeInt(promises.size());
-            for (Map.Entry<Integer, Promise> each : promises.entrySet()) {
-                HardState promised = each.getValue().hardState();
+            out.writeInt(replicaRecords.size());
+            for (Map.Entry<Integer, ReplicaRecord> each : replicaRecords.entrySet()) {
+                HardState hardState = each.getValue().hardState();
                 out.writeInt(each.getKey());
-                out.writeLong(promised.currentTerm());
-                out.writeInt(promised.votedFor());
-                out.writeBoolean(each.getValue().forgetful());
-                if (format >= WITH_REPLICAS) {
-                    out.writeLong(each.getValue().replica());
+                out.writeLong(hardState.currentTerm());
+                out.writeInt(hardState.votedFor());
+                out.writeBoolean(each.getValue().recovering());
+                if (format >= FORMAT_WITH_REPLICA_IDS) {
+                    out.writeLong(each.getValue().replicaId());
                 }
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        witness.slot((int) (number & 1), bytes.toByteArray());
+        metadataStore.writeSlot((int) (sequenceNumber & 1), bytes.toByteArray());
     }
 
     /**
@@ -192,36 +192,37 @@ final class HardStateFile {
      *
      * @throws StorageException if the format is too new or too old
      */
-    static void checkFormat(int format, String where) {
-        if (format > WITH_REPLICAS) {
-            throw new StorageException(where + " was written in format " + format + ", but this release reads only up "
-                    + "to "
-                    + WITH_REPLICAS + "; use the newer release");
+    static void checkFormat(int format, String location) {
+        if (format > FORMAT_WITH_REPLICA_IDS) {
+            throw new StorageException(
+                    location + " was written in format " + format + ", but this release reads only up "
+                            + "to "
+                            + FORMAT_WITH_REPLICA_IDS + "; use the newer release");
         }
-        if (format < OLDEST) {
-            throw new StorageException(where + " was written in format " + format
+        if (format < MIN_SUPPORTED_FORMAT) {
+            throw new StorageException(location + " was written in format " + format
                     + ", which assigned keys to other shards; start with an empty directory");
         }
     }
 
-    private static HardStateFile decode(MetadataStore witness, byte[] content) {
+    private static HardStateFile decode(MetadataStore metadataStore, byte[] content) {
         try (DataInputStream in = new DataInputStream(new ByteArrayInputStream(content))) {
             int format = in.readInt();
             checkFormat(format, "promises");
-            HardStateFile fence = new HardStateFile(witness);
-            fence.format = format;
-            fence.number = in.readLong();
-            fence.identity = new Identity(in.readUTF(), in.readUTF(), in.readInt());
-            fence.incarnation = in.readLong();
-            int groups = in.readInt();
-            for (int i = 0; i < groups; i++) {
+            HardStateFile file = new HardStateFile(metadataStore);
+            file.format = format;
+            file.sequenceNumber = in.readLong();
+            file.identity = new StorageIdentity(in.readUTF(), in.readUTF(), in.readInt());
+            file.incarnation = in.readLong();
+            int groupCount = in.readInt();
+            for (int i = 0; i < groupCount; i++) {
                 int groupId = in.readInt();
-                HardState promised = new HardState(in.readLong(), in.readInt());
-                boolean forgetful = in.readBoolean();
-                long replica = format >= WITH_REPLICAS ? in.readLong() : 0;
-                fence.promises.put(groupId, new Promise(promised, forgetful, replica));
+                HardState hardState = new HardState(in.readLong(), in.readInt());
+                boolean recovering = in.readBoolean();
+                long replicaId = format >= FORMAT_WITH_REPLICA_IDS ? in.readLong() : 0;
+                file.replicaRecords.put(groupId, new ReplicaRecord(hardState, recovering, replicaId));
             }
-            return fence;
+            return file;
         } catch (IOException e) {
             return null;
         }

@@ -20,50 +20,54 @@ final class LogManager {
      * When the WAL has more segments than this, the event loop blocks until the tables are flushed, and old entries
      * that are still waiting for a majority are rewritten.
      */
-    private static final int MOST_SEGMENTS = 6;
+    private static final int MAX_SEGMENTS = 6;
 
-    private final Journal journal;
-    private final MetadataStore witness;
+    private final WriteAheadLog wal;
+    private final MetadataStore metadataStore;
     private final StateStore state;
-    private final HardStateFile fence;
+    private final HardStateFile hardStateFile;
 
     /** A live view of all groups, including those that are added later. */
-    private final Collection<Group> groups;
+    private final Collection<StoredGroup> groups;
 
     /** The WAL segment that was current when a segment roll last triggered a flush of the tables. */
-    private long shortenedIn;
+    private long lastCheckpointSegment;
 
     LogManager(
-            Journal journal, MetadataStore witness, StateStore state, HardStateFile fence, Collection<Group> groups) {
-        this.journal = journal;
-        this.witness = witness;
+            WriteAheadLog wal,
+            MetadataStore metadataStore,
+            StateStore state,
+            HardStateFile hardStateFile,
+            Collection<StoredGroup> groups) {
+        this.wal = wal;
+        this.metadataStore = metadataStore;
         this.state = state;
-        this.fence = fence;
+        this.hardStateFile = hardStateFile;
         this.groups = groups;
-        journal.head(this::addHead);
-        state.checkpoint(this::checkpoint);
+        wal.setPreambleWriter(this::appendPreamble);
+        state.setCheckpointHook(this::startCheckpoint);
     }
 
     // ---- appending
 
-    void promise(int groupId, HardState hardState) {
-        journal.promise(groupId, hardState);
+    void appendHardState(int groupId, HardState hardState) {
+        wal.appendHardState(groupId, hardState);
     }
 
-    void save(Group group, Save save) {
+    void appendChanges(StoredGroup group, Save save) {
         LogStart start = save.logStart();
         if (start != null) {
             Invariant.check(
                     start.index() <= group.lastApplied, "the log's start passes the state", start.index(), group.id);
-            if (group.log.conflicts(start)) {
-                group.log.restart(start);
-                journal.start(group.id, start);
+            if (group.log.conflictsWith(start)) {
+                group.log.resetTo(start);
+                wal.appendLogStart(group.id, start);
             }
         }
         for (Entry entry : save.entries()) {
-            group.log.append(entry, journal.entry(group.id, group.log.term(entry.index() - 1), entry));
+            group.log.append(entry, wal.appendEntry(group.id, group.log.termAt(entry.index() - 1), entry));
         }
-        tellCommitted(group);
+        recordCommitIndex(group);
     }
 
     /**
@@ -71,50 +75,50 @@ final class LogManager {
      * and detect a leader that contradicts them (HAZARDS D20). The commit index is encoded as a log start record, which
      * older releases ignore because the log contains that entry.
      */
-    private void tellCommitted(Group group) {
-        if (group.lastApplied > group.committed) {
-            group.committed = group.lastApplied;
-            journal.start(group.id, new LogStart(group.lastApplied, group.lastAppliedTerm));
+    private void recordCommitIndex(StoredGroup group) {
+        if (group.lastApplied > group.commitIndex) {
+            group.commitIndex = group.lastApplied;
+            wal.appendLogStart(group.id, new LogStart(group.lastApplied, group.lastAppliedTerm));
         }
     }
 
-    void forget(int groupId) {
-        journal.forget(groupId);
+    void appendGroupReset(int groupId) {
+        wal.appendGroupReset(groupId);
     }
 
     /** Makes all appended records durable. */
-    void write() {
-        journal.write();
+    void flush() {
+        wal.flush();
     }
 
     /**
      * Stores the WAL's durable position as the durability mark. This must be the last step, so that a crash cannot hide
      * data loss that was detected at startup.
      */
-    void mark() {
-        witness.mark(journal.end());
+    void updateDurableMark() {
+        metadataStore.writeDurableMark(wal.durablePosition());
     }
 
     /**
      * Records the commit indexes, seals the last batch and updates the durability mark. Periodic maintenance calls
      * this, so that it also happens when nothing is being appended.
      */
-    void rest() {
-        groups.forEach(this::tellCommitted);
-        write();
-        journal.seal();
-        mark();
+    void sealWhenIdle() {
+        groups.forEach(this::recordCommitIndex);
+        flush();
+        wal.sealLastBatch();
+        updateDurableMark();
     }
 
     /** Returns all entries of a group after its log start. */
-    List<Entry> entries(Group group) {
-        List<Entry> read = group.log.takeEntries();
-        return read == null ? journal.entries(group.id, group.log.start().index() + 1) : read;
+    List<Entry> loadEntries(StoredGroup group) {
+        List<Entry> replayed = group.log.takeReplayedEntries();
+        return replayed == null ? wal.readEntries(group.id, group.log.start().index() + 1) : replayed;
     }
 
     /** Returns the disk space that the WAL occupies, in bytes. */
-    long bytes() {
-        return journal.bytes();
+    long diskUsageBytes() {
+        return wal.diskUsageBytes();
     }
 
     // ---- releasing segments
@@ -123,13 +127,13 @@ final class LogManager {
      * Flushes the tables once per new WAL segment, so that old segments can be released. This bounds the data that
      * startup has to replay and the memory that replay needs. Must be called outside a transaction.
      */
-    void keepShort() {
-        if (journal.segment() != shortenedIn) {
-            shortenedIn = journal.segment();
-            if (journal.size() > MOST_SEGMENTS) {
-                state.sync();
+    void checkpointIfSegmentRolled() {
+        if (wal.currentSegment() != lastCheckpointSegment) {
+            lastCheckpointSegment = wal.currentSegment();
+            if (wal.segmentCount() > MAX_SEGMENTS) {
+                state.flushAndWait();
             } else {
-                state.write();
+                state.startFlush();
             }
         }
     }
@@ -139,24 +143,24 @@ final class LogManager {
      *
      * @return the task that releases old WAL segments once the flush is durable
      */
-    private Runnable checkpoint() {
-        Map<Group, Long> applied = new HashMap<>();
+    private Runnable startCheckpoint() {
+        Map<StoredGroup, Long> applied = new HashMap<>();
         groups.forEach(group -> applied.put(group, group.lastApplied));
         return () -> {
-            applied.forEach((group, index) -> group.log.startAfter(index));
-            journal.release(firstNeeded());
-            if (journal.size() > MOST_SEGMENTS) {
-                groups.forEach(this::carryOn);
-                write();
-                mark();
+            applied.forEach((group, index) -> group.log.trimApplied(index));
+            wal.releaseSegmentsBefore(firstNeededSegment());
+            if (wal.segmentCount() > MAX_SEGMENTS) {
+                groups.forEach(this::rewriteUnappliedEntries);
+                flush();
+                updateDurableMark();
             }
         };
     }
 
-    private long firstNeeded() {
-        long needed = journal.segment();
-        for (Group group : groups) {
-            needed = Math.min(needed, group.log.firstSegment(needed));
+    private long firstNeededSegment() {
+        long needed = wal.currentSegment();
+        for (StoredGroup group : groups) {
+            needed = Math.min(needed, group.log.firstNeededSegment(needed));
         }
         return needed;
     }
@@ -165,20 +169,20 @@ final class LogManager {
      * Rewrites a group's unapplied entries if they are in an old segment. Entries that wait for a majority would
      * otherwise pin their segment and all later ones.
      */
-    private void carryOn(Group group) {
+    private void rewriteUnappliedEntries(StoredGroup group) {
         long applied = group.log.start().index();
         if (applied == group.lastApplied
-                && group.log.firstSegment(journal.segment()) <= journal.segment() - MOST_SEGMENTS / 2) {
-            group.log.carryOn(group.id, journal.entries(group.id, applied + 1), journal);
+                && group.log.firstNeededSegment(wal.currentSegment()) <= wal.currentSegment() - MAX_SEGMENTS / 2) {
+            group.log.rewriteEntries(group.id, wal.readEntries(group.id, applied + 1), wal);
         }
     }
 
     /** Appends the hard state and log start of every group, which must survive when earlier segments are released. */
-    private void addHead() {
-        fence.promises().forEach((groupId, promise) -> journal.promise(groupId, promise.hardState()));
-        for (Group group : groups) {
+    private void appendPreamble() {
+        hardStateFile.replicaRecords().forEach((groupId, stored) -> wal.appendHardState(groupId, stored.hardState()));
+        for (StoredGroup group : groups) {
             if (group.log.start().index() > 0) {
-                journal.start(group.id, group.log.start());
+                wal.appendLogStart(group.id, group.log.start());
             }
         }
     }

@@ -21,33 +21,33 @@ import java.util.random.RandomGenerator;
  */
 public final class MemoryDisk {
     private final NavigableMap<String, NavigableMap<byte[], byte[]>> tables = new TreeMap<>();
-    private final MemorySegments segments = new MemorySegments(this::writing, this::syncing);
-    private final MemoryWitness witness = new MemoryWitness();
+    private final MemoryWalSegments segments = new MemoryWalSegments(this::beforeWrite, this::beforeSync);
+    private final MemoryMetadataStore metadataStore = new MemoryMetadataStore();
     private final List<MemoryView> views = new ArrayList<>();
 
     /** The tasks submitted to the simulated background thread. Each task runs when the next one is submitted. */
-    private final Deque<Runnable> background = new ArrayDeque<>();
+    private final Deque<Runnable> pendingTasks = new ArrayDeque<>();
 
-    private final boolean lasts;
+    private final boolean durable;
     private long rows;
     private long bytes;
     private long writes;
     private long syncs;
     private long failingWrite = Long.MAX_VALUE;
     private long failingSync = Long.MAX_VALUE;
-    private int life;
+    private int epoch;
     private LongUnaryOperator freeBytes = used -> Long.MAX_VALUE;
 
     /** Creates a simulated disk with unlimited capacity. */
     public MemoryDisk() {
-        lasts = true;
+        durable = true;
     }
 
     /**
      * Creates the disk of a node with in-memory storage. It reports the unused part of {@code maxBytes} as free space.
      */
     MemoryDisk(long maxBytes, DiskFaults faults) {
-        lasts = false;
+        durable = false;
         freeBytes = used -> faults.freeBytes(Math.max(0, maxBytes - used));
     }
 
@@ -57,15 +57,15 @@ public final class MemoryDisk {
      */
     public MemoryDisk copy() {
         MemoryDisk copy = new MemoryDisk();
-        tables.forEach((name, table) -> table.forEach((key, value) -> copy.set(name, key, value)));
+        tables.forEach((name, table) -> table.forEach((key, value) -> copy.setRow(name, key, value)));
         segments.copyTo(copy.segments);
-        witness.copyTo(copy.witness);
+        metadataStore.copyTo(copy.metadataStore);
         return copy;
     }
 
     /** Returns the number of pending background tasks, which a crash at this moment may or may not complete. */
-    public int unfinished() {
-        return background.size();
+    public int pendingTaskCount() {
+        return pendingTasks.size();
     }
 
     /** Returns the size of the tables in bytes, excluding the logs. */
@@ -74,7 +74,7 @@ public final class MemoryDisk {
     }
 
     /** Returns the number of syncs performed so far. */
-    public long syncs() {
+    public long syncCount() {
         return syncs;
     }
 
@@ -82,17 +82,17 @@ public final class MemoryDisk {
      * Sets the free space that the disk reports. Writes succeed regardless of the value, and the setting survives
      * crashes.
      */
-    public void room(long free) {
+    public void setFreeBytes(long free) {
         freeBytes = used -> free;
     }
 
     /** Makes the n-th write from now fail, counting from 1. None of the data of that write is stored. */
-    public void failWrite(int n) {
+    public void failNthWrite(int n) {
         failingWrite = writes + n;
     }
 
     /** Makes the n-th sync from now fail, counting from 1. The data of that sync may or may not survive a crash. */
-    public void failSync(int n) {
+    public void failNthSync(int n) {
         failingSync = syncs + n;
     }
 
@@ -102,11 +102,11 @@ public final class MemoryDisk {
      *
      * @param completedTasks how many of the {@link #pendingTaskCount} background tasks complete before the failure
      */
-    public void crash(int finished) {
-        for (int i = 0; i < finished && !background.isEmpty(); i++) {
-            background.removeFirst().run();
+    public void crash(int completedTasks) {
+        for (int i = 0; i < completedTasks && !pendingTasks.isEmpty(); i++) {
+            pendingTasks.removeFirst().run();
         }
-        restart();
+        reboot();
     }
 
     /**
@@ -114,7 +114,7 @@ public final class MemoryDisk {
      * complete, missing or torn. Call {@link #crash} afterwards.
      */
     public void tearNextWrite(RandomGenerator random) {
-        segments.tearNext(random);
+        segments.tearNextWrite(random);
     }
 
     /**
@@ -123,10 +123,10 @@ public final class MemoryDisk {
      *
      * @return the number of writes lost
      */
-    public int forget(int last) {
+    public int crashAndLoseWrites(int maxWrites) {
         crash(0);
         int lost = 0;
-        while (lost < last && segments.forget()) {
+        while (lost < maxWrites && segments.undoLastWrite()) {
             lost++;
         }
         return lost;
@@ -138,33 +138,33 @@ public final class MemoryDisk {
      * @param fromLast 0 for the last write, 1 for the one before it, and so on
      * @return false if that write is no longer in the history
      */
-    public boolean damage(int fromLast) {
-        return segments.damage(fromLast);
+    public boolean corruptWrite(int fromLast) {
+        return segments.corruptWrite(fromLast);
     }
 
-    private void restart() {
-        life++;
-        background.clear();
+    private void reboot() {
+        epoch++;
+        pendingTasks.clear();
         views.clear();
         failingWrite = Long.MAX_VALUE;
         failingSync = Long.MAX_VALUE;
-        segments.tearNext(null);
+        segments.tearNextWrite(null);
     }
 
-    private void writing() {
+    private void beforeWrite() {
         if (++writes == failingWrite) {
             throw new IllegalStateException("injected failure of write " + writes);
         }
     }
 
-    private void syncing() {
+    private void beforeSync() {
         if (++syncs == failingSync) {
             throw new IllegalStateException("injected failure of sync " + syncs);
         }
     }
 
     /** Stores a row, or deletes it if {@code value} is null. */
-    private void set(String name, byte[] key, byte[] value) {
+    private void setRow(String name, byte[] key, byte[] value) {
         NavigableMap<byte[], byte[]> table = tables.get(name);
         byte[] old;
         if (value != null) {
@@ -179,12 +179,12 @@ public final class MemoryDisk {
                 tables.remove(name);
             }
         }
-        count(key, old, -1);
-        count(key, value, 1);
-        views.forEach(view -> view.changing(name, key, old));
+        accountRow(key, old, -1);
+        accountRow(key, value, 1);
+        views.forEach(view -> view.saveOldValue(name, key, old));
     }
 
-    private void count(byte[] key, byte[] value, int sign) {
+    private void accountRow(byte[] key, byte[] value, int sign) {
         if (value != null) {
             rows += sign;
             bytes += sign * (long) (key.length + value.length);
@@ -194,92 +194,92 @@ public final class MemoryDisk {
     /** Returns the approximate memory used by the tables and by the old values that open views retain. */
     private long usedBytes() {
         return bytes
-                + Memtable.ROW_BYTES * rows
-                + views.stream().mapToLong(MemoryView::keptBytes).sum();
+                + Memtable.ROW_OVERHEAD_BYTES * rows
+                + views.stream().mapToLong(MemoryView::retainedBytes).sum();
     }
 
-    Engine engine() {
-        restart();
-        return new MemoryEngine(life);
+    StorageEngine openEngine() {
+        reboot();
+        return new MemoryEngine(epoch);
     }
 
-    Segments segments() {
+    WalSegments segments() {
         return segments;
     }
 
-    Segments segments(int bytes) {
-        segments.bytes(bytes);
+    WalSegments segmentsWithSize(int bytes) {
+        segments.setSegmentBytes(bytes);
         return segments;
     }
 
-    MetadataStore witness() {
-        return witness;
+    MetadataStore metadataStore() {
+        return metadataStore;
     }
 
     /** Returns the simulated background thread for a storage on this disk. */
     Executor worker() {
         return task -> {
-            while (!background.isEmpty()) {
-                background.removeFirst().run();
+            while (!pendingTasks.isEmpty()) {
+                pendingTasks.removeFirst().run();
             }
-            background.addLast(task);
+            pendingTasks.addLast(task);
         };
     }
 
-    private final class MemoryEngine implements Engine {
-        private final int born;
+    private final class MemoryEngine implements StorageEngine {
+        private final int createdEpoch;
 
-        MemoryEngine(int born) {
-            this.born = born;
+        MemoryEngine(int createdEpoch) {
+            this.createdEpoch = createdEpoch;
         }
 
-        private void check() {
-            if (born != life) {
+        private void checkNotCrashed() {
+            if (createdEpoch != epoch) {
                 throw new IllegalStateException("the disk crashed");
             }
         }
 
         @Override
         public byte[] get(String table, byte[] key) {
-            check();
+            checkNotCrashed();
             NavigableMap<byte[], byte[]> rows = tables.get(table);
             return rows == null ? null : rows.get(key);
         }
 
         @Override
-        public int length(String table, byte[] key) {
+        public int valueLength(String table, byte[] key) {
             byte[] value = get(table, key);
             return value == null ? -1 : value.length;
         }
 
         @Override
         public void scan(String table, byte[] from, RowVisitor visitor) {
-            check();
+            checkNotCrashed();
             NavigableMap<byte[], byte[]> rows = tables.get(table);
             if (rows == null) {
                 return;
             }
             for (Map.Entry<byte[], byte[]> row : rows.tailMap(from, true).entrySet()) {
-                if (!visitor.row(row.getKey(), row.getValue())) {
+                if (!visitor.visitRow(row.getKey(), row.getValue())) {
                     return;
                 }
             }
         }
 
         @Override
-        public List<String> tables() {
-            check();
+        public List<String> tableNames() {
+            checkNotCrashed();
             return List.copyOf(tables.keySet());
         }
 
         @Override
-        public void refresh() {
-            check();
+        public void refreshReadView() {
+            checkNotCrashed();
         }
 
         @Override
-        public View view(String prefix) {
-            check();
+        public ReadView openView(String prefix) {
+            checkNotCrashed();
             MemoryView view = new MemoryView(tables, prefix, views);
             views.add(view);
             return view;
@@ -287,27 +287,27 @@ public final class MemoryDisk {
 
         @Override
         public void write(Memtable changes) {
-            check();
-            writing();
+            checkNotCrashed();
+            beforeWrite();
             changes.tables()
                     .forEach((table, rows) -> rows.forEach((key, value) -> {
-                        set(table, key, value == Memtable.DELETED ? null : value);
+                        setRow(table, key, value == Memtable.TOMBSTONE ? null : value);
                     }));
         }
 
         @Override
         public void sync() {
-            check();
-            syncing();
+            checkNotCrashed();
+            beforeSync();
         }
 
         @Override
-        public void maintain() {
-            check(); // There is nothing to reclaim: deleted rows are freed immediately.
+        public void runMaintenance() {
+            checkNotCrashed(); // There is nothing to reclaim: deleted rows are freed immediately.
         }
 
         @Override
-        public void abandon() {}
+        public void disableWrites() {}
 
         @Override
         public long freeBytes() {
@@ -316,57 +316,57 @@ public final class MemoryDisk {
 
         @Override
         public DiskUsage usage() {
-            return new DiskUsage(lasts, bytes, 100, 0);
+            return new DiskUsage(durable, bytes, 100, 0);
         }
 
         @Override
         public void close() {
-            if (born == life) {
-                restart();
+            if (createdEpoch == epoch) {
+                reboot();
             }
         }
     }
 
     /** The in-memory counterpart of the metadata files. As on a real disk, each write is durable immediately. */
-    private static final class MemoryWitness implements MetadataStore {
+    private static final class MemoryMetadataStore implements MetadataStore {
         private final byte[][] slots = new byte[2][];
-        private final Map<String, byte[]> facts = new HashMap<>();
+        private final Map<String, byte[]> values = new HashMap<>();
         private long mark;
 
-        void copyTo(MemoryWitness copy) {
+        void copyTo(MemoryMetadataStore copy) {
             System.arraycopy(slots, 0, copy.slots, 0, slots.length);
-            copy.facts.putAll(facts);
+            copy.values.putAll(values);
             copy.mark = mark;
         }
 
         @Override
-        public byte[] slot(int slot) {
+        public byte[] readSlot(int slot) {
             return slots[slot];
         }
 
         @Override
-        public void slot(int slot, byte[] content) {
+        public void writeSlot(int slot, byte[] content) {
             slots[slot] = content.clone();
         }
 
         @Override
-        public byte[] fact(String name) {
-            return facts.get(name);
+        public byte[] readValue(String name) {
+            return values.get(name);
         }
 
         @Override
-        public void fact(String name, byte[] content) {
-            facts.put(name, content.clone());
+        public void writeValue(String name, byte[] content) {
+            values.put(name, content.clone());
         }
 
         @Override
-        public long mark() {
+        public long readDurableMark() {
             return mark;
         }
 
         @Override
-        public void mark(long durable) {
-            mark = durable;
+        public void writeDurableMark(long position) {
+            mark = position;
         }
 
         @Override

@@ -14,79 +14,82 @@ import java.util.TreeMap;
  * after it was opened and reads all other rows from the live tables, so opening it is cheap regardless of the amount of
  * data.
  */
-final class MemoryView implements Engine.View {
-    private static final NavigableMap<byte[], byte[]> NONE = Collections.emptyNavigableMap();
+final class MemoryView implements StorageEngine.ReadView {
+    private static final NavigableMap<byte[], byte[]> NO_ROWS = Collections.emptyNavigableMap();
 
     private final NavigableMap<String, NavigableMap<byte[], byte[]>> tables;
     private final String prefix;
-    private final Collection<MemoryView> open;
+    private final Collection<MemoryView> openViews;
     private final List<String> names;
 
     /**
      * The original values of the rows that changed since the view was opened, by table and key. Null means that the row
      * did not exist.
      */
-    private final Map<String, NavigableMap<byte[], byte[]>> before = new HashMap<>();
+    private final Map<String, NavigableMap<byte[], byte[]>> originalValues = new HashMap<>();
 
-    private long keptBytes;
+    private long retainedBytes;
 
     /**
      * Creates a view of the tables whose names start with {@code prefix}.
      *
      * @param openViews the views that are notified of changes; this view removes itself when it is closed
      */
-    MemoryView(NavigableMap<String, NavigableMap<byte[], byte[]>> tables, String prefix, Collection<MemoryView> open) {
+    MemoryView(
+            NavigableMap<String, NavigableMap<byte[], byte[]>> tables,
+            String prefix,
+            Collection<MemoryView> openViews) {
         this.tables = tables;
         this.prefix = prefix;
-        this.open = open;
+        this.openViews = openViews;
         this.names = tables.tailMap(prefix, true).keySet().stream()
                 .filter(name -> name.startsWith(prefix))
                 .toList();
     }
 
     /** Saves the old value of a row that has changed, unless an earlier value was already saved. */
-    void changing(String table, byte[] key, byte[] old) {
+    void saveOldValue(String table, byte[] key, byte[] oldValue) {
         if (!table.startsWith(prefix)) {
             return;
         }
         NavigableMap<byte[], byte[]> rows =
-                before.computeIfAbsent(table, name -> new TreeMap<>(Arrays::compareUnsigned));
+                originalValues.computeIfAbsent(table, name -> new TreeMap<>(Arrays::compareUnsigned));
         if (!rows.containsKey(key)) {
-            rows.put(key, old);
-            keptBytes += 2L * key.length + (old == null ? 0 : old.length);
+            rows.put(key, oldValue);
+            retainedBytes += 2L * key.length + (oldValue == null ? 0 : oldValue.length);
         }
     }
 
-    long keptBytes() {
-        return keptBytes;
+    long retainedBytes() {
+        return retainedBytes;
     }
 
     @Override
-    public List<String> tables() {
+    public List<String> tableNames() {
         return names;
     }
 
     @Override
     public void scan(String table, byte[] from, RowVisitor visitor) {
-        NavigableMap<byte[], byte[]> now = tables.getOrDefault(table, NONE);
-        NavigableMap<byte[], byte[]> changed = before.getOrDefault(table, NONE);
-        Map.Entry<byte[], byte[]> here = now.ceilingEntry(from);
-        Map.Entry<byte[], byte[]> kept = changed.ceilingEntry(from);
-        while (here != null || kept != null) {
-            int order = here == null ? 1 : kept == null ? -1 : Arrays.compareUnsigned(here.getKey(), kept.getKey());
-            Map.Entry<byte[], byte[]> row = order < 0 ? here : kept;
-            if (row.getValue() != null && !visitor.row(row.getKey(), row.getValue())) {
+        NavigableMap<byte[], byte[]> liveRows = tables.getOrDefault(table, NO_ROWS);
+        NavigableMap<byte[], byte[]> savedRows = originalValues.getOrDefault(table, NO_ROWS);
+        Map.Entry<byte[], byte[]> live = liveRows.ceilingEntry(from);
+        Map.Entry<byte[], byte[]> saved = savedRows.ceilingEntry(from);
+        while (live != null || saved != null) {
+            int order = live == null ? 1 : saved == null ? -1 : Arrays.compareUnsigned(live.getKey(), saved.getKey());
+            Map.Entry<byte[], byte[]> row = order < 0 ? live : saved;
+            if (row.getValue() != null && !visitor.visitRow(row.getKey(), row.getValue())) {
                 return;
             }
-            here = order <= 0 ? now.higherEntry(here.getKey()) : here;
-            kept = order >= 0 ? changed.higherEntry(kept.getKey()) : kept;
+            live = order <= 0 ? liveRows.higherEntry(live.getKey()) : live;
+            saved = order >= 0 ? savedRows.higherEntry(saved.getKey()) : saved;
         }
     }
 
     @Override
     public void close() {
-        open.remove(this);
-        before.clear();
-        keptBytes = 0;
+        openViews.remove(this);
+        originalValues.clear();
+        retainedBytes = 0;
     }
 }

@@ -14,26 +14,26 @@ import java.util.TreeMap;
  */
 final class Memtable {
     /** The value that marks a deleted row. It is compared by identity. */
-    static final byte[] DELETED = new byte[0];
+    static final byte[] TOMBSTONE = new byte[0];
 
     /** The memory overhead of a row in addition to its key and value: one tree node and two array headers. */
-    static final int ROW_BYTES = 88;
+    static final int ROW_OVERHEAD_BYTES = 88;
 
     private final Map<String, NavigableMap<byte[], byte[]>> tables = new HashMap<>();
-    private final Set<String> dropped = new HashSet<>();
-    private long bytes;
+    private final Set<String> droppedTables = new HashSet<>();
+    private long sizeBytes;
 
     Map<String, NavigableMap<byte[], byte[]>> tables() {
         return tables;
     }
 
     /** Returns the names of the empty tables that the flush removes from the engine. */
-    Set<String> dropped() {
-        return dropped;
+    Set<String> droppedTables() {
+        return droppedTables;
     }
 
     /** Returns the changed rows of a table, or null if there are none. */
-    NavigableMap<byte[], byte[]> table(String name) {
+    NavigableMap<byte[], byte[]> changedRows(String name) {
         return tables.get(name);
     }
 
@@ -41,19 +41,19 @@ final class Memtable {
         NavigableMap<byte[], byte[]> rows =
                 tables.computeIfAbsent(table, name -> new TreeMap<>(Arrays::compareUnsigned));
         byte[] old = rows.put(key, value);
-        bytes += value.length - (old == null ? -ROW_BYTES - key.length : old.length);
+        sizeBytes += value.length - (old == null ? -ROW_OVERHEAD_BYTES - key.length : old.length);
     }
 
-    void drop(String table) {
-        dropped.add(table);
+    void dropTable(String table) {
+        droppedTables.add(table);
     }
 
     boolean isEmpty() {
-        return tables.isEmpty() && dropped.isEmpty();
+        return tables.isEmpty() && droppedTables.isEmpty();
     }
 
     /** Returns the approximate memory usage in bytes. */
-    long bytes() {
-        return bytes;
+    long sizeBytes() {
+        return sizeBytes;
     }
 }

@@ -14,14 +14,14 @@ import java.util.TreeSet;
  */
 final class MergingVisitor implements RowVisitor {
     /** The underlying data onto which the memtables are merged. */
-    interface Source {
+    interface RowSource {
         void scan(String table, byte[] from, RowVisitor visitor);
     }
 
     private final Iterator<Map.Entry<byte[], byte[]>> changes;
     private final RowVisitor visitor;
     private Map.Entry<byte[], byte[]> next;
-    private boolean enough;
+    private boolean stopped;
 
     private MergingVisitor(NavigableMap<byte[], byte[]> changes, RowVisitor visitor) {
         this.changes = changes.entrySet().iterator();
@@ -34,17 +34,17 @@ final class MergingVisitor implements RowVisitor {
      *
      * @param changes the memtables, newest first
      */
-    static void scan(List<Memtable> changes, String table, byte[] from, RowVisitor visitor, Source below) {
+    static void scanMerged(List<Memtable> changes, String table, byte[] from, RowVisitor visitor, RowSource base) {
         for (int i = 0; i < changes.size(); i++) {
-            NavigableMap<byte[], byte[]> rows = changes.get(i).table(table);
+            NavigableMap<byte[], byte[]> rows = changes.get(i).changedRows(table);
             if (rows != null) {
                 MergingVisitor merge = new MergingVisitor(rows.tailMap(from, true), visitor);
-                scan(changes.subList(i + 1, changes.size()), table, from, merge, below);
-                merge.upTo(null);
+                scanMerged(changes.subList(i + 1, changes.size()), table, from, merge, base);
+                merge.visitChangesBefore(null);
                 return;
             }
         }
-        below.scan(table, from, visitor);
+        base.scan(table, from, visitor);
     }
 
     /**
@@ -52,40 +52,40 @@ final class MergingVisitor implements RowVisitor {
      *
      * @param changes the memtables, newest first
      */
-    static List<String> tables(Collection<Memtable> changes, List<String> below) {
-        TreeSet<String> names = new TreeSet<>(below);
+    static List<String> mergeTableNames(Collection<Memtable> changes, List<String> base) {
+        TreeSet<String> names = new TreeSet<>(base);
         List<Memtable> all = List.copyOf(changes);
         for (int i = all.size() - 1; i >= 0; i--) {
             names.addAll(all.get(i).tables().keySet());
-            names.removeAll(all.get(i).dropped());
+            names.removeAll(all.get(i).droppedTables());
         }
         return List.copyOf(names);
     }
 
     @Override
-    public boolean row(byte[] key, byte[] value) {
-        upTo(key);
-        if (next != null && !enough && Arrays.equals(next.getKey(), key)) {
-            visit(next.getValue());
+    public boolean visitRow(byte[] key, byte[] value) {
+        visitChangesBefore(key);
+        if (next != null && !stopped && Arrays.equals(next.getKey(), key)) {
+            visitNextChange(next.getValue());
             advance();
-        } else if (!enough) {
-            enough = !visitor.row(key, value);
+        } else if (!stopped) {
+            stopped = !visitor.visitRow(key, value);
         }
-        return !enough;
+        return !stopped;
     }
 
     /**
      * Visits the pending changes whose keys sort before {@code key}, or all remaining changes if {@code key} is null.
      */
-    private void upTo(byte[] key) {
-        while (!enough && next != null && (key == null || Arrays.compareUnsigned(next.getKey(), key) < 0)) {
-            visit(next.getValue());
+    private void visitChangesBefore(byte[] key) {
+        while (!stopped && next != null && (key == null || Arrays.compareUnsigned(next.getKey(), key) < 0)) {
+            visitNextChange(next.getValue());
             advance();
         }
     }
 
-    private void visit(byte[] value) {
-        enough = value != Memtable.DELETED && !visitor.row(next.getKey(), value);
+    private void visitNextChange(byte[] value) {
+        stopped = value != Memtable.TOMBSTONE && !visitor.visitRow(next.getKey(), value);
     }
 
     private void advance() {

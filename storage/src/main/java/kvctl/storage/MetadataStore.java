@@ -7,28 +7,28 @@ package kvctl.storage;
  */
 interface MetadataStore extends AutoCloseable {
     /** Returns the content of slot 0 or 1, or null if the slot was never written or is unreadable. */
-    byte[] slot(int slot);
+    byte[] readSlot(int slot);
 
     /** Replaces the content of a slot durably. A crash can leave this slot unreadable, but never the other one. */
-    void slot(int slot, byte[] content);
+    void writeSlot(int slot, byte[] content);
 
     /** Returns the value stored under the name, or null if there is none. */
-    byte[] fact(String name);
+    byte[] readValue(String name);
 
     /** Replaces a named value durably and atomically: a crash leaves either the old or the new value. */
-    void fact(String name, byte[] content);
+    void writeValue(String name, byte[] content);
 
     /**
      * Returns the last position passed to {@link #writeDurableMark(long)}. After a power failure, the result may be an
      * older position or 0.
      */
-    long mark();
+    long readDurableMark();
 
     /**
      * Records the position up to which the write-ahead log is durable. The mark survives a process crash, but not
      * necessarily a power failure.
      */
-    void mark(long durable);
+    void writeDurableMark(long position);
 
     @Override
     void close();

@@ -9,15 +9,15 @@ import java.util.Arrays;
  */
 public final class NodeMetadata {
     private static final int CRC_BYTES = 4;
-    private static final String COPY = ".copy";
+    private static final String COPY_SUFFIX = ".copy";
 
     private final Storage storage;
-    private final MetadataStore witness;
-    private final Records records = new Records();
+    private final MetadataStore metadataStore;
+    private final RecordCodec codec = new RecordCodec();
 
-    NodeMetadata(Storage storage, MetadataStore witness) {
+    NodeMetadata(Storage storage, MetadataStore metadataStore) {
         this.storage = storage;
-        this.witness = witness;
+        this.metadataStore = metadataStore;
     }
 
     /**
@@ -27,16 +27,16 @@ public final class NodeMetadata {
      * @throws StorageException if both copies are corrupt, which is fatal for the storage
      */
     public byte[] get(String name) {
-        storage.check();
-        byte[] first = witness.fact(name);
-        byte[] second = witness.fact(name + COPY);
+        storage.checkNotFailed();
+        byte[] first = metadataStore.readValue(name);
+        byte[] second = metadataStore.readValue(name + COPY_SUFFIX);
         if (first == null && second == null) {
             return null;
         }
-        byte[] value = value(name, first); // The first copy is written first, so it is never the older one.
-        value = value == null ? value(name, second) : value;
+        byte[] value = decode(name, first); // The first copy is written first, so it is never the older one.
+        value = value == null ? decode(name, second) : value;
         if (value == null) {
-            throw storage.fail(storage.forgot(name));
+            throw storage.fail(storage.lostFileException(name));
         }
         if (!Arrays.equals(first, second)) {
             put(name, value);
@@ -45,12 +45,12 @@ public final class NodeMetadata {
     }
 
     /** Verifies the checksum of a stored copy and returns its value, or null if the copy is missing or corrupt. */
-    private byte[] value(String name, byte[] row) {
+    private byte[] decode(String name, byte[] row) {
         if (row == null || row.length < CRC_BYTES) {
             return null;
         }
         byte[] value = Arrays.copyOfRange(row, CRC_BYTES, row.length);
-        return Arrays.equals(row, row(name, value)) ? value : null;
+        return Arrays.equals(row, encode(name, value)) ? value : null;
     }
 
     /**
@@ -59,19 +59,19 @@ public final class NodeMetadata {
      * @param name the name of the value, which is also used as a file name
      */
     public void put(String name, byte[] value) {
-        storage.check();
+        storage.checkNotFailed();
         try {
-            witness.fact(name, row(name, value));
-            witness.fact(name + COPY, row(name, value));
+            metadataStore.writeValue(name, encode(name, value));
+            metadataStore.writeValue(name + COPY_SUFFIX, encode(name, value));
         } catch (RuntimeException e) {
             throw storage.fail(e);
         }
     }
 
-    private byte[] row(String name, byte[] value) {
+    private byte[] encode(String name, byte[] value) {
         byte[] row = new byte[CRC_BYTES + value.length];
         System.arraycopy(value, 0, row, CRC_BYTES, value.length);
-        int crc = records.crc(name.hashCode(), row, CRC_BYTES);
+        int crc = codec.computeCrc(name.hashCode(), row, CRC_BYTES);
         for (int i = 0; i < CRC_BYTES; i++) {
             row[i] = (byte) (crc >>> (24 - 8 * i));
         }

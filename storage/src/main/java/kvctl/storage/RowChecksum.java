@@ -17,17 +17,17 @@ public final class RowChecksum {
     private final CRC32C crc = new CRC32C();
 
     /** Writes the checksum into the first bytes of the row, which must be reserved for it, and returns the row. */
-    public byte[] seal(byte[] key, byte[] row) {
-        INT.set(row, 0, crcOf(key, row));
+    public byte[] writeChecksum(byte[] key, byte[] row) {
+        INT.set(row, 0, computeCrc(key, row));
         return row;
     }
 
     /** Returns true if the row's checksum matches its key and content. */
-    public boolean isSound(byte[] key, byte[] row) {
-        return row.length >= BYTES && (int) INT.get(row, 0) == crcOf(key, row);
+    public boolean isValid(byte[] key, byte[] row) {
+        return row.length >= BYTES && (int) INT.get(row, 0) == computeCrc(key, row);
     }
 
-    private int crcOf(byte[] key, byte[] row) {
+    private int computeCrc(byte[] key, byte[] row) {
         crc.reset();
         crc.update(key);
         crc.update(row, BYTES, row.length - BYTES);

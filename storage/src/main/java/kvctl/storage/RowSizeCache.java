@@ -13,26 +13,26 @@ import java.security.SecureRandom;
 final class RowSizeCache {
     static final int UNKNOWN = Integer.MIN_VALUE;
 
-    private static final int LEAST = 1 << 10;
-    private static final int PLACE_BYTES = Long.BYTES + Integer.BYTES;
+    private static final int MIN_CAPACITY = 1 << 10;
+    private static final int SLOT_BYTES = Long.BYTES + Integer.BYTES;
 
     /** The associativity of the cache: the number of consecutive slots in which a row can be stored. */
-    private static final int WAYS = 4;
+    private static final int ASSOCIATIVITY = 4;
 
     /** The hash has a random seed, so that clients cannot choose colliding keys. */
     private static final Hasher64 HASHER = Hashing.komihash5_0(new SecureRandom().nextLong());
 
-    private final int most;
+    private final int maxCapacity;
 
     /** The hash of table and key in each slot, or 0 if the slot is free. */
-    private long[] hashes = new long[LEAST + WAYS];
+    private long[] hashes = new long[MIN_CAPACITY + ASSOCIATIVITY];
 
-    private int[] lengths = new int[LEAST + WAYS];
-    private int used;
+    private int[] lengths = new int[MIN_CAPACITY + ASSOCIATIVITY];
+    private int usedSlots;
 
     /** Creates a cache that can grow to about {@code maxBytes} of memory. */
-    RowSizeCache(long bytes) {
-        most = (int) Math.max(LEAST, Long.highestOneBit(bytes / PLACE_BYTES));
+    RowSizeCache(long maxBytes) {
+        maxCapacity = (int) Math.max(MIN_CAPACITY, Long.highestOneBit(maxBytes / SLOT_BYTES));
     }
 
     /** Returns a nonzero 64-bit hash of the table and key. Accidental collisions are negligible. */
@@ -43,39 +43,39 @@ final class RowSizeCache {
 
     /** Returns the cached value length of the row, or {@link #UNKNOWN} on a cache miss. */
     int get(long hash) {
-        int place = place(hash);
-        return place < 0 ? UNKNOWN : lengths[place];
+        int slot = findSlot(hash);
+        return slot < 0 ? UNKNOWN : lengths[slot];
     }
 
     /** Updates the value length of a changed row, if the row is cached. */
-    void change(long hash, int length) {
-        int place = place(hash);
-        if (place >= 0) {
-            lengths[place] = length;
+    void updateIfPresent(long hash, int length) {
+        int slot = findSlot(hash);
+        if (slot >= 0) {
+            lengths[slot] = length;
         }
     }
 
     /** Caches the value length of a row after a cache miss. */
-    void learn(long hash, int length) {
-        if (used > capacity() / 2 && capacity() < most) {
+    void insert(long hash, int length) {
+        if (usedSlots > capacity() / 2 && capacity() < maxCapacity) {
             grow();
         }
         put(hash, length);
     }
 
     private int capacity() {
-        return hashes.length - WAYS;
+        return hashes.length - ASSOCIATIVITY;
     }
 
-    private int first(long hash) {
+    private int firstSlot(long hash) {
         return (int) (hash & capacity() - 1);
     }
 
-    private int place(long hash) {
-        int first = first(hash);
-        for (int place = first; place < first + WAYS; place++) {
-            if (hashes[place] == hash) {
-                return place;
+    private int findSlot(long hash) {
+        int first = firstSlot(hash);
+        for (int slot = first; slot < first + ASSOCIATIVITY; slot++) {
+            if (hashes[slot] == hash) {
+                return slot;
             }
         }
         return -1;
@@ -83,28 +83,28 @@ final class RowSizeCache {
 
     /** Stores an entry in a free slot, or evicts an arbitrary entry if all candidate slots are in use. */
     private void put(long hash, int length) {
-        int first = first(hash);
-        int place = first + (int) (hash >>> Long.SIZE - 2);
-        for (int each = first; each < first + WAYS; each++) {
+        int first = firstSlot(hash);
+        int slot = first + (int) (hash >>> Long.SIZE - 2);
+        for (int each = first; each < first + ASSOCIATIVITY; each++) {
             if (hashes[each] == 0) {
-                place = each;
-                used++;
+                slot = each;
+                usedSlots++;
                 break;
             }
         }
-        hashes[place] = hash;
-        lengths[place] = length;
+        hashes[slot] = hash;
+        lengths[slot] = length;
     }
 
     private void grow() {
         long[] oldHashes = hashes;
         int[] oldLengths = lengths;
-        hashes = new long[2 * capacity() + WAYS];
+        hashes = new long[2 * capacity() + ASSOCIATIVITY];
         lengths = new int[hashes.length];
-        used = 0;
-        for (int place = 0; place < oldHashes.length; place++) {
-            if (oldHashes[place] != 0) {
-                put(oldHashes[place], oldLengths[place]);
+        usedSlots = 0;
+        for (int slot = 0; slot < oldHashes.length; slot++) {
+            if (oldHashes[slot] != 0) {
+                put(oldHashes[slot], oldLengths[slot]);
             }
         }
     }

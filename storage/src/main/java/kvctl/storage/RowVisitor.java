@@ -11,5 +11,5 @@ public interface RowVisitor {
      *
      * @return true to continue the scan, false to stop it
      */
-    boolean row(byte[] key, byte[] value);
+    boolean visitRow(byte[] key, byte[] value);
 }

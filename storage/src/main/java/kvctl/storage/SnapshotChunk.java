@@ -19,19 +19,19 @@ import java.util.zip.CRC32C;
  * waiting for the next chunk (HAZARDS S10).
  */
 final class SnapshotChunk {
-    private static final byte TABLE = 1;
-    private static final byte ROW = 2;
-    private static final byte END = 3;
+    private static final byte RECORD_TABLE = 1;
+    private static final byte RECORD_ROW = 2;
+    private static final byte RECORD_END = 3;
 
     private SnapshotChunk() {}
 
     /** Receives the decoded records of a snapshot chunk. */
-    interface Reader {
-        void table(String name);
+    interface RecordListener {
+        void onTable(String name);
 
-        void row(byte[] key, byte[] value);
+        void onRow(byte[] key, byte[] value);
 
-        void end(long rows, long lastIncludedIndex, long lastIncludedTerm);
+        void onEnd(long rowCount, long lastIncludedIndex, long lastIncludedTerm);
     }
 
     /**
@@ -39,36 +39,38 @@ final class SnapshotChunk {
      *
      * @throws StorageException if the chunk is corrupt or does not have the expected number
      */
-    static void verify(long number, byte[] chunk) {
-        if (chunk.length < 4 || ByteBuffer.wrap(chunk).getInt() != crc(number, chunk, chunk.length)) {
-            throw new StorageException("chunk " + number + " of a received snapshot is damaged");
+    static void verify(long chunkNumber, byte[] chunk) {
+        if (chunk.length < 4 || ByteBuffer.wrap(chunk).getInt() != computeCrc(chunkNumber, chunk, chunk.length)) {
+            throw new StorageException("chunk " + chunkNumber + " of a received snapshot is damaged");
         }
     }
 
     /** Decodes a verified chunk and passes its records to the listener. */
-    static void read(long number, byte[] chunk, Reader reader) {
+    static void decode(long chunkNumber, byte[] chunk, RecordListener listener) {
         ByteBuffer in = ByteBuffer.wrap(chunk, 4, chunk.length - 4);
         try {
             while (in.hasRemaining()) {
                 switch (in.get()) {
-                    case TABLE -> reader.table(new String(bytes(in, in.getShort()), StandardCharsets.UTF_8));
-                    case ROW -> row(in, reader);
-                    case END -> reader.end(in.getLong(), in.getLong(), in.getLong());
-                    default -> throw new StorageException("chunk " + number + " of a snapshot has an unknown record");
+                    case RECORD_TABLE ->
+                        listener.onTable(new String(readBytes(in, in.getShort()), StandardCharsets.UTF_8));
+                    case RECORD_ROW -> decodeRow(in, listener);
+                    case RECORD_END -> listener.onEnd(in.getLong(), in.getLong(), in.getLong());
+                    default ->
+                        throw new StorageException("chunk " + chunkNumber + " of a snapshot has an unknown record");
                 }
             }
         } catch (BufferUnderflowException e) {
-            throw new StorageException("chunk " + number + " of a received snapshot ends too early", e);
+            throw new StorageException("chunk " + chunkNumber + " of a received snapshot ends too early", e);
         }
     }
 
-    private static void row(ByteBuffer in, Reader reader) {
+    private static void decodeRow(ByteBuffer in, RecordListener listener) {
         int keyLength = in.getInt();
         int valueLength = in.getInt();
-        reader.row(bytes(in, keyLength), bytes(in, valueLength));
+        listener.onRow(readBytes(in, keyLength), readBytes(in, valueLength));
     }
 
-    private static byte[] bytes(ByteBuffer in, int length) {
+    private static byte[] readBytes(ByteBuffer in, int length) {
         if (length < 0 || length > in.remaining()) {
             throw new BufferUnderflowException();
         }
@@ -77,19 +79,19 @@ final class SnapshotChunk {
         return result;
     }
 
-    private static int crc(long number, byte[] chunk, int length) {
+    private static int computeCrc(long chunkNumber, byte[] chunk, int length) {
         CRC32C crc = new CRC32C();
-        crc.update(ByteBuffer.allocate(8).putLong(0, number));
+        crc.update(ByteBuffer.allocate(8).putLong(0, chunkNumber));
         crc.update(chunk, 4, length - 4);
         return (int) crc.getValue();
     }
 
     /** Encodes the chunks of one snapshot in sequence. */
-    static final class Writer {
+    static final class ChunkWriter {
         private ByteBuffer out = ByteBuffer.allocate(64 << 10);
-        private long number;
+        private long chunkNumber;
 
-        void begin() {
+        void startChunk() {
             out.clear().position(4);
         }
 
@@ -97,30 +99,30 @@ final class SnapshotChunk {
             return out.position();
         }
 
-        void table(String name) {
+        void writeTable(String name) {
             byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
-            room(3 + bytes.length);
-            out.put(TABLE).putShort((short) bytes.length).put(bytes);
+            ensureCapacity(3 + bytes.length);
+            out.put(RECORD_TABLE).putShort((short) bytes.length).put(bytes);
         }
 
-        void row(byte[] key, byte[] value) {
-            room(9 + key.length + value.length);
-            out.put(ROW).putInt(key.length).putInt(value.length).put(key).put(value);
+        void writeRow(byte[] key, byte[] value) {
+            ensureCapacity(9 + key.length + value.length);
+            out.put(RECORD_ROW).putInt(key.length).putInt(value.length).put(key).put(value);
         }
 
-        void end(long rows, long index, long term) {
-            room(25);
-            out.put(END).putLong(rows).putLong(index).putLong(term);
+        void writeEnd(long rowCount, long index, long term) {
+            ensureCapacity(25);
+            out.put(RECORD_END).putLong(rowCount).putLong(index).putLong(term);
         }
 
-        byte[] finish() {
+        byte[] finishChunk() {
             byte[] chunk = Arrays.copyOf(out.array(), out.position());
-            ByteBuffer.wrap(chunk).putInt(0, crc(number, chunk, chunk.length));
-            number++;
+            ByteBuffer.wrap(chunk).putInt(0, computeCrc(chunkNumber, chunk, chunk.length));
+            chunkNumber++;
             return chunk;
         }
 
-        private void room(int bytes) {
+        private void ensureCapacity(int bytes) {
             if (out.remaining() < bytes) {
                 int capacity = Math.max(out.capacity() * 2, out.position() + bytes);
                 out = ByteBuffer.allocate(capacity).put(out.flip());

@@ -8,21 +8,21 @@ import kvctl.raft.StateMachine;
  * to the staged tables until {@link #install}, so a crash leaves the old state intact, and the next startup deletes
  * them (HAZARDS S5).
  */
-final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.Reader {
+final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.RecordListener {
     private final Storage storage;
-    private final Group group;
+    private final StoredGroup group;
     private final long index;
     private final long term;
     private final long generation;
-    private final TreeSet<String> staged = new TreeSet<>();
+    private final TreeSet<String> stagedTables = new TreeSet<>();
 
     private String table;
-    private long chunks;
-    private long received;
+    private long chunkCount;
+    private long receivedRows;
     private boolean complete;
-    private boolean over;
+    private boolean closed;
 
-    SnapshotSink(Storage storage, Group group, long generation, long index, long term) {
+    SnapshotSink(Storage storage, StoredGroup group, long generation, long index, long term) {
         this.storage = storage;
         this.group = group;
         this.generation = generation;
@@ -37,40 +37,40 @@ final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.Rea
      */
     @Override
     public void write(byte[] chunk) {
-        storage.check();
-        if (over) {
+        storage.checkNotFailed();
+        if (closed) {
             throw new IllegalStateException("this snapshot was installed or aborted");
         }
         if (chunk.length > 0) {
-            SnapshotChunk.verify(chunks, chunk);
+            SnapshotChunk.verify(chunkCount, chunk);
             storage.applyAtomically(() -> {
-                long before = received;
-                SnapshotChunk.read(chunks, chunk, this);
+                long rowsBefore = receivedRows;
+                SnapshotChunk.decode(chunkCount, chunk, this);
                 // Delete more garbage rows than were received, or the remains of repeatedly restarted transfers would
                 // fill the disk.
-                storage.garbage.deleteSome((int) (2 * (received - before)));
+                storage.garbageCollector.deleteBatch((int) (2 * (receivedRows - rowsBefore)));
             });
-            chunks++;
+            chunkCount++;
         }
     }
 
     @Override
-    public void table(String name) {
+    public void onTable(String name) {
         table = group.tablePrefix(generation) + name;
-        staged.add(table);
+        stagedTables.add(table);
     }
 
     @Override
-    public void row(byte[] key, byte[] value) {
-        storage.state().put(table, key, value);
-        received++;
+    public void onRow(byte[] key, byte[] value) {
+        storage.stateStore().put(table, key, value);
+        receivedRows++;
     }
 
     @Override
-    public void end(long rowCount, long lastIncludedIndex, long lastIncludedTerm) {
-        if (rowCount != received || lastIncludedIndex != index || lastIncludedTerm != term) {
-            throw new StorageException("a received snapshot has " + received + " rows of " + rowCount + " and ends at "
-                    + lastIncludedIndex + ", not at " + index);
+    public void onEnd(long rowCount, long lastIncludedIndex, long lastIncludedTerm) {
+        if (rowCount != receivedRows || lastIncludedIndex != index || lastIncludedTerm != term) {
+            throw new StorageException("a received snapshot has " + receivedRows + " rows of " + rowCount
+                    + " and ends at " + lastIncludedIndex + ", not at " + index);
         }
         complete = true;
     }
@@ -82,18 +82,18 @@ final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.Rea
      */
     @Override
     public void install() {
-        if (over || !complete) {
+        if (closed || !complete) {
             throw new IllegalStateException("a snapshot is installed once, after its last chunk");
         }
-        over = true;
-        storage.install(group, generation, index, term);
+        closed = true;
+        storage.installSnapshot(group, generation, index, term);
     }
 
     @Override
     public void abort() {
-        if (!over) {
-            over = true;
-            staged.forEach(storage::discard);
+        if (!closed) {
+            closed = true;
+            stagedTables.forEach(storage::discardTable);
         }
     }
 }

@@ -8,50 +8,50 @@ import kvctl.raft.StateMachine;
 
 /** Streams a point-in-time view of a group's tables as a snapshot, in the format of {@link SnapshotChunk}. */
 final class SnapshotSource implements StateMachine.SnapshotSource {
-    private static final byte[] FIRST = new byte[0];
+    private static final byte[] EMPTY = new byte[0];
 
     private final Storage storage;
-    private final Engine.View view;
+    private final StorageEngine.ReadView view;
     private final int prefixLength;
     private final List<String> tables;
     private final long index;
     private final long term;
-    private final SnapshotChunk.Writer chunk = new SnapshotChunk.Writer();
+    private final SnapshotChunk.ChunkWriter chunkWriter = new SnapshotChunk.ChunkWriter();
 
     /**
      * The name of the table that retains the log entries following the snapshot. No group state refers to this table,
      * so the next startup deletes it after a crash.
      */
-    private final String behind;
+    private final String retainedEntriesTable;
 
-    private final Records records = new Records();
-    private boolean keeps;
+    private final RecordCodec codec = new RecordCodec();
+    private boolean hasRetainedEntries;
 
-    private int table;
-    private byte[] from = FIRST;
-    private long rows;
+    private int tableIndex;
+    private byte[] from = EMPTY;
+    private long rowCount;
     /**
      * The time since which the snapshot has been idle, or -1 if it was opened or read after the last call to
      * {@link #closeIfIdle}.
      */
     private long idleSinceMs = -1;
 
-    private boolean ended;
-    private boolean expired;
+    private boolean isFullyRead;
+    private boolean closed;
 
     /**
      * Creates a snapshot of the given view.
      *
      * @param uniqueGeneration an unused generation, under which the retained log entries are stored
      */
-    SnapshotSource(Storage storage, Group group, long number, Engine.View view) {
+    SnapshotSource(Storage storage, StoredGroup group, long uniqueGeneration, StorageEngine.ReadView view) {
         this.storage = storage;
         this.view = view;
         this.prefixLength = group.tablePrefix(group.stateGeneration).length();
-        this.tables = view.tables();
+        this.tables = view.tableNames();
         this.index = group.lastApplied;
         this.term = group.lastAppliedTerm;
-        this.behind = group.tablePrefix(number) + "behind";
+        this.retainedEntriesTable = group.tablePrefix(uniqueGeneration) + "behind";
     }
 
     @Override
@@ -70,32 +70,32 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
      */
     @Override
     public byte[] read(int maxBytes) {
-        if (expired) {
+        if (closed) {
             return null;
         }
-        storage.check();
+        storage.checkNotFailed();
         idleSinceMs = -1;
-        if (ended) {
-            return FIRST;
+        if (isFullyRead) {
+            return EMPTY;
         }
         try {
-            fill(maxBytes);
+            fillChunk(maxBytes);
         } catch (RuntimeException e) {
             throw storage.fail(e);
         }
-        return chunk.finish();
+        return chunkWriter.finishChunk();
     }
 
-    private void fill(int maxBytes) {
-        chunk.begin();
-        while (table < tables.size()) {
-            String name = tables.get(table);
-            chunk.table(name.substring(prefixLength));
+    private void fillChunk(int maxBytes) {
+        chunkWriter.startChunk();
+        while (tableIndex < tables.size()) {
+            String name = tables.get(tableIndex);
+            chunkWriter.writeTable(name.substring(prefixLength));
             boolean[] full = {false};
             view.scan(name, from, (key, value) -> {
-                chunk.row(key, value);
-                rows++;
-                full[0] = chunk.size() >= maxBytes;
+                chunkWriter.writeRow(key, value);
+                rowCount++;
+                full[0] = chunkWriter.size() >= maxBytes;
                 if (full[0]) {
                     from = Arrays.copyOf(key, key.length + 1); // The smallest key after this one.
                 }
@@ -104,19 +104,19 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
             if (full[0]) {
                 return;
             }
-            table++;
-            from = FIRST;
+            tableIndex++;
+            from = EMPTY;
         }
-        chunk.end(rows, index, term);
-        ended = true;
+        chunkWriter.writeEnd(rowCount, index, term);
+        isFullyRead = true;
     }
 
     @Override
     public void retainEntries(List<Entry> entries) {
-        if (!expired) {
-            keeps = true;
-            storage.applyAtomically(() -> entries.forEach(
-                    entry -> storage.state().put(behind, Records.indexKey(entry.index()), records.log(entry))));
+        if (!closed) {
+            hasRetainedEntries = true;
+            storage.applyAtomically(() -> entries.forEach(entry -> storage.stateStore()
+                    .put(retainedEntriesTable, RecordCodec.encodeIndexKey(entry.index()), codec.encodeEntry(entry))));
         }
     }
 
@@ -125,9 +125,9 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
         idleSinceMs = -1;
         List<Entry> found = new ArrayList<>();
         long[] bytes = {0};
-        if (!expired) {
-            storage.state().scan(behind, Records.indexKey(from), (key, row) -> {
-                Entry entry = records.log(Records.index(key), row);
+        if (!closed) {
+            storage.stateStore().scan(retainedEntriesTable, RecordCodec.encodeIndexKey(from), (key, row) -> {
+                Entry entry = codec.decodeEntry(RecordCodec.decodeIndexKey(key), row);
                 if (entry == null) {
                     throw storage.fail(new StorageException("an entry that was kept for a follower is damaged"));
                 }
@@ -147,23 +147,23 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
      *
      * @return true if the snapshot is closed, by this call or earlier
      */
-    boolean expire(long nowMs, long maxMs) {
+    boolean closeIfIdle(long nowMs, long maxIdleMs) {
         if (idleSinceMs < 0) {
             idleSinceMs = nowMs;
         }
-        if (!expired && nowMs - idleSinceMs >= maxMs) {
+        if (!closed && nowMs - idleSinceMs >= maxIdleMs) {
             close();
         }
-        return expired;
+        return closed;
     }
 
     @Override
     public void close() {
-        expired = true;
+        closed = true;
         view.close();
-        if (keeps) {
-            keeps = false;
-            storage.discard(behind);
+        if (hasRetainedEntries) {
+            hasRetainedEntries = false;
+            storage.discardTable(retainedEntriesTable);
         }
     }
 }

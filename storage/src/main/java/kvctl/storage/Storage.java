@@ -1,6 +1,6 @@
 package kvctl.storage;
 
-import static kvctl.storage.StorageException.reason;
+import static kvctl.storage.StorageException.summarize;
 
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -26,29 +26,29 @@ import kvctl.raft.Store;
  * is preserved, and neither aborts nor corrupts a save (D3).
  */
 public final class Storage implements Store {
-    static final String META = "meta";
+    static final String META_TABLE = "meta";
     static final byte[] IDENTITY_KEY = {0};
-    static final byte GROUP = 1;
-    static final byte APPLIED = 2;
+    static final byte GROUP_ROW = 1;
+    static final byte APPLIED_ROW = 2;
 
     /** The name of the table that holds a group's membership. No state machine uses this name. */
-    private static final String MEMBERS = ":members";
+    private static final String MEMBERS_TABLE = ":members";
 
-    private final String where;
+    private final String location;
     private final StorageConfig config;
     private final StateStore state;
-    private final Engine engine;
-    private final Segments segments;
+    private final StorageEngine engine;
+    private final WalSegments segments;
     private final Executor worker;
-    private final MetadataStore witness;
-    private final AutoCloseable opened;
-    private final Records records = new Records();
-    private final NodeMetadata facts;
-    private final TreeMap<Integer, Group> groups = new TreeMap<>();
-    final TableGarbageCollector garbage;
-    private final List<SnapshotSource> sources = new ArrayList<>();
+    private final MetadataStore metadataStore;
+    private final AutoCloseable resources;
+    private final RecordCodec codec = new RecordCodec();
+    private final NodeMetadata metadata;
+    private final TreeMap<Integer, StoredGroup> groups = new TreeMap<>();
+    final TableGarbageCollector garbageCollector;
+    private final List<SnapshotSource> openSnapshots = new ArrayList<>();
 
-    private HardStateFile fence;
+    private HardStateFile hardStateFile;
 
     /** The manager of the write-ahead log, or null for in-memory storage, which does not persist logs. */
     private LogManager logs;
@@ -56,20 +56,20 @@ public final class Storage implements Store {
     private long nextGeneration = 1;
     private boolean inTransaction;
     private boolean inSave;
-    private boolean promisesChanged;
+    private boolean hardStateChanged;
     private Throwable failure;
 
-    private Storage(String where, StorageConfig config, Disk disk, AutoCloseable opened) {
-        this.where = where;
+    private Storage(String location, StorageConfig config, Backend backend, AutoCloseable resources) {
+        this.location = location;
         this.config = config;
-        this.engine = disk.engine();
-        this.segments = disk.segments();
-        this.worker = disk.worker();
-        this.witness = disk.witness();
-        this.opened = opened;
+        this.engine = backend.engine();
+        this.segments = backend.segments();
+        this.worker = backend.worker();
+        this.metadataStore = backend.metadataStore();
+        this.resources = resources;
         this.state = new StateStore(engine, worker, config);
-        this.facts = new NodeMetadata(this, witness);
-        this.garbage = new TableGarbageCollector(state);
+        this.metadata = new NodeMetadata(this, metadataStore);
+        this.garbageCollector = new TableGarbageCollector(state);
     }
 
     /**
@@ -78,7 +78,7 @@ public final class Storage implements Store {
      * @param segments the files of the write-ahead log, or null if logs are not persisted
      * @param worker the background thread, or null to run background work synchronously
      */
-    record Disk(Engine engine, Segments segments, MetadataStore witness, Executor worker) {}
+    record Backend(StorageEngine engine, WalSegments segments, MetadataStore metadataStore, Executor worker) {}
 
     /**
      * Opens the storage in a data directory, creating the directory if necessary.
@@ -86,18 +86,18 @@ public final class Storage implements Store {
      * @throws StorageException if the directory is locked, belongs to another node, is corrupt, or was written by a
      *     newer release; the message is a single line for the user
      */
-    public static Storage open(Path dir, Identity identity, StorageConfig config) {
+    public static Storage open(Path dir, StorageIdentity identity, StorageConfig config) {
         return open(dir, identity, config, DiskFaults.NONE);
     }
 
     /** Opens or creates the storage in a data directory, with a hook that can inject disk faults. */
-    public static Storage open(Path dir, Identity identity, StorageConfig config, DiskFaults faults) {
-        return open(dir, identity, config, new XodusFiles(dir.resolve("env"), faults));
+    public static Storage open(Path dir, StorageIdentity identity, StorageConfig config, DiskFaults faults) {
+        return open(dir, identity, config, new XodusLogFiles(dir.resolve("env"), faults));
     }
 
-    static Storage open(Path dir, Identity identity, StorageConfig config, XodusFiles files) {
-        files.node(identity.nodeName());
-        return start(dir, identity, config, DataDirectory.open(dir, config, files));
+    static Storage open(Path dir, StorageIdentity identity, StorageConfig config, XodusLogFiles files) {
+        files.setNodeName(identity.nodeName());
+        return openDirectory(dir, identity, config, DataDirectory.open(dir, config, files));
     }
 
     /**
@@ -106,19 +106,22 @@ public final class Storage implements Store {
      *
      * @param maxBytes the memory budget for logs and tables; {@link #freeBytes} returns the unused part
      */
-    public static Storage openForgetful(
-            Path dir, Identity identity, StorageConfig config, long maxBytes, DiskFaults faults) {
-        return start(dir, identity, config, DataDirectory.openForgetful(dir, config, maxBytes, faults));
+    public static Storage openVolatile(
+            Path dir, StorageIdentity identity, StorageConfig config, long maxBytes, DiskFaults faults) {
+        return openDirectory(dir, identity, config, DataDirectory.openVolatile(dir, config, maxBytes, faults));
     }
 
-    private static Storage start(Path dir, Identity identity, StorageConfig config, DataDirectory directory) {
+    private static Storage openDirectory(
+            Path dir, StorageIdentity identity, StorageConfig config, DataDirectory directory) {
         try {
-            Storage storage = new Storage(dir.toString(), config, directory.disk(), directory);
-            storage.start(directory.fence(), identity, new SecureRandom().nextLong());
+            Storage storage = new Storage(dir.toString(), config, directory.backend(), directory);
+            storage.initialize(directory.hardStateFile(), identity, new SecureRandom().nextLong());
             return storage;
         } catch (RuntimeException e) {
             directory.close();
-            throw e instanceof StorageException ? e : new StorageException("can't open " + dir + ": " + reason(e), e);
+            throw e instanceof StorageException
+                    ? e
+                    : new StorageException("can't open " + dir + ": " + summarize(e), e);
         }
     }
 
@@ -127,98 +130,104 @@ public final class Storage implements Store {
      *
      * @param incarnation the incarnation to use if the disk is new; otherwise the stored one is retained
      */
-    public static Storage inMemory(MemoryDisk disk, Identity identity, long incarnation, StorageConfig config) {
-        Engine engine = disk.engine();
-        Disk all = new Disk(engine, disk.segments(config.segmentBytes()), disk.witness(), disk.worker());
-        Storage storage = new Storage("memory", config, all, engine);
-        storage.start(HardStateFile.read(disk.witness()), identity, incarnation);
+    public static Storage openSimulated(
+            MemoryDisk disk, StorageIdentity identity, long incarnation, StorageConfig config) {
+        StorageEngine engine = disk.openEngine();
+        Backend backend =
+                new Backend(engine, disk.segmentsWithSize(config.segmentBytes()), disk.metadataStore(), disk.worker());
+        Storage storage = new Storage("memory", config, backend, engine);
+        storage.initialize(HardStateFile.read(disk.metadataStore()), identity, incarnation);
         return storage;
     }
 
     // ---- startup
 
-    private void start(HardStateFile found, Identity identity, long newIncarnation) {
-        byte[] row = state.get(META, IDENTITY_KEY);
-        fence = found;
+    private void initialize(HardStateFile existingFile, StorageIdentity identity, long newIncarnation) {
+        byte[] row = state.get(META_TABLE, IDENTITY_KEY);
+        hardStateFile = existingFile;
         if (row != null) {
-            if (found == null) {
-                throw StorageException.forgot(identity.nodeName(), Path.of(where, "promises"));
+            if (existingFile == null) {
+                throw StorageException.forLostFile(identity.nodeName(), Path.of(location, "promises"));
             }
-            records.checkFormat(row, where, remedy());
-            records.identity(row).checkIs(identity, where);
-            if (found.incarnation() != records.incarnation(row)) {
+            codec.checkFormat(row, location, repairHint());
+            codec.decodeIdentity(row).checkMatches(identity, location);
+            if (existingFile.incarnation() != codec.decodeIncarnation(row)) {
                 throw new StorageException(
-                        where + " is mixed from two directories; put back the env that belongs to its promises");
+                        location + " is mixed from two directories; put back the env that belongs to its promises");
             }
         }
-        if (fence == null) {
-            fence = HardStateFile.create(witness, identity, newIncarnation);
-            fence.write();
+        if (hardStateFile == null) {
+            hardStateFile = HardStateFile.create(metadataStore, identity, newIncarnation);
+            hardStateFile.write();
         }
-        fence.identity().checkIs(identity, where);
-        if (row != null && records.format(row) <= Format3.FORMAT) {
-            new Format3(state, records, fence).takeOver(segments, witness.mark());
+        hardStateFile.identity().checkMatches(identity, location);
+        if (row != null && codec.decodeFormat(row) <= Format3Upgrader.FORMAT) {
+            new Format3Upgrader(state, codec, hardStateFile).upgrade(segments, metadataStore.readDurableMark());
         }
-        fence.upgrade(); // Must come last: until then, a restart repeats all upgrade steps.
+        hardStateFile.markUpgraded(); // Must come last: until then, a restart repeats all upgrade steps.
         loadGroups();
         recover();
         if (row == null) {
-            state.put(META, IDENTITY_KEY, records.identity(identity, fence.incarnation()));
-            state.sync();
+            state.put(META_TABLE, IDENTITY_KEY, codec.encodeIdentity(identity, hardStateFile.incarnation()));
+            state.flushAndWait();
         }
     }
 
     private void loadGroups() {
-        state.scan(META, new byte[] {GROUP}, (key, value) -> {
-            if (key[0] == GROUP) {
-                Group group = group(Records.groupId(key));
-                group.stateGeneration = intact(records.numbers(group.id, 1, value), group.id)[0];
+        state.scan(META_TABLE, new byte[] {GROUP_ROW}, (key, value) -> {
+            if (key[0] == GROUP_ROW) {
+                StoredGroup group = getOrCreateGroup(RecordCodec.decodeGroupId(key));
+                group.stateGeneration = requireIntact(codec.decodeLongs(group.id, 1, value), group.id)[0];
                 group.dirty = false;
                 nextGeneration = Math.max(nextGeneration, group.stateGeneration + 1);
             }
-            return key[0] == GROUP;
+            return key[0] == GROUP_ROW;
         });
-        for (Group group : groups.values()) {
-            byte[] applied = state.get(META, Records.groupKey(APPLIED, group.id));
+        for (StoredGroup group : groups.values()) {
+            byte[] applied = state.get(META_TABLE, RecordCodec.encodeGroupKey(APPLIED_ROW, group.id));
             if (applied != null) {
-                long[] numbers = intact(records.numbers(group.id, 2, applied), group.id);
+                long[] numbers = requireIntact(codec.decodeLongs(group.id, 2, applied), group.id);
                 group.lastApplied = numbers[0];
                 group.lastAppliedTerm = numbers[1];
             }
         }
-        for (String name : state.tables()) {
-            if (Group.generation(name) >= 0) {
-                nextGeneration = Math.max(nextGeneration, Group.generation(name) + 1);
-                if (!Group.live(name, groups.get(Group.groupId(name)))) {
-                    garbage.add(name);
+        for (String name : state.tableNames()) {
+            if (StoredGroup.parseGeneration(name) >= 0) {
+                nextGeneration = Math.max(nextGeneration, StoredGroup.parseGeneration(name) + 1);
+                if (!StoredGroup.isLiveTable(name, groups.get(StoredGroup.parseGroupId(name)))) {
+                    garbageCollector.add(name);
                 }
             }
         }
     }
 
     private void recover() {
-        Recovery recovery = new Recovery(new TreeSet<>(groups.keySet()), this::group);
+        StartupRecovery recovery = new StartupRecovery(new TreeSet<>(groups.keySet()), this::getOrCreateGroup);
         if (segments == null) {
-            recovery.finish(fence, false, null);
+            recovery.reconcile(hardStateFile, false, null);
         } else {
-            Journal journal = new Journal(segments, fence.incarnation(), worker);
-            boolean whole = journal.read(recovery, witness.mark()) && journal.end() >= witness.mark();
-            logs = new LogManager(journal, witness, state, fence, groups.values());
-            recovery.finish(fence, !whole, journal);
-            logs.mark();
+            WriteAheadLog wal = new WriteAheadLog(segments, hardStateFile.incarnation(), worker);
+            boolean isWalIntact = wal.recover(recovery, metadataStore.readDurableMark())
+                    && wal.durablePosition() >= metadataStore.readDurableMark();
+            logs = new LogManager(wal, metadataStore, state, hardStateFile, groups.values());
+            recovery.reconcile(hardStateFile, !isWalIntact, wal);
+            logs.updateDurableMark();
         }
-        groups.values().removeIf(group -> group.dirty && group.log.lastIndex() == 0 && fence.promise(group.id) == null);
+        groups.values()
+                .removeIf(group ->
+                        group.dirty && group.log.lastIndex() == 0 && hardStateFile.replicaRecord(group.id) == null);
     }
 
-    private long[] intact(long[] numbers, int groupId) {
+    private long[] requireIntact(long[] numbers, int groupId) {
         if (numbers == null) {
-            throw new StorageException("a record of group " + groupId + " in " + where + " is damaged" + remedy());
+            throw new StorageException(
+                    "a record of group " + groupId + " in " + location + " is damaged" + repairHint());
         }
         return numbers;
     }
 
-    private String remedy() {
-        return StorageException.copyFromOthers(fence.identity().nodeName(), Path.of(where, "env"));
+    private String repairHint() {
+        return StorageException.repairHint(hardStateFile.identity().nodeName(), Path.of(location, "env"));
     }
 
     /**
@@ -227,50 +236,55 @@ public final class Storage implements Store {
      *
      * @param file the name of the unreadable file in the data directory
      */
-    public StorageException forgot(String file) {
-        return StorageException.forgot(fence.identity().nodeName(), Path.of(where, file));
+    public StorageException lostFileException(String file) {
+        return StorageException.forLostFile(hardStateFile.identity().nodeName(), Path.of(location, file));
     }
 
     // ---- restoring groups at startup
 
     @Override
     public RestoredState restore(int groupId) {
-        check();
-        HardStateFile.Promise promise = fence.promise(groupId);
-        HardState hardState = promise == null ? HardState.INITIAL : promise.hardState();
-        Group group = groups.get(groupId);
-        long replica = fence.replica(groupId);
+        checkNotFailed();
+        HardStateFile.ReplicaRecord stored = hardStateFile.replicaRecord(groupId);
+        HardState hardState = stored == null ? HardState.INITIAL : stored.hardState();
+        StoredGroup group = groups.get(groupId);
+        long replicaId = hardStateFile.replicaId(groupId);
         if (group == null || logs == null) {
-            return new RestoredState(hardState, LogStart.INITIAL, List.of(), isForgetful(groupId), replica, 0);
+            return new RestoredState(hardState, LogStart.INITIAL, List.of(), isRecovering(groupId), replicaId, 0);
         }
         return new RestoredState(
-                hardState, group.log.start(), logs.entries(group), isForgetful(groupId), replica, group.committed);
+                hardState,
+                group.log.start(),
+                logs.loadEntries(group),
+                isRecovering(groupId),
+                replicaId,
+                group.commitIndex);
     }
 
     // ---- writing
 
     @Override
     public void save(List<Save> saves) {
-        check();
+        checkNotFailed();
         Invariant.check(!inTransaction, "save inside a transaction");
-        write(() -> {
-            install(saves);
+        runWrite(() -> {
+            installSnapshots(saves);
             saves.forEach(this::saveGroup);
             if (logs != null) {
-                logs.write();
+                logs.flush();
             }
-            if (promisesChanged) {
-                fence.write(logs != null);
-                promisesChanged = false;
+            if (hardStateChanged) {
+                hardStateFile.write(logs != null);
+                hardStateChanged = false;
             }
             if (logs != null) {
-                logs.mark();
-                logs.keepShort();
+                logs.updateDurableMark();
+                logs.checkpointIfSegmentRolled();
             }
         });
     }
 
-    private void write(Runnable work) {
+    private void runWrite(Runnable work) {
         boolean interrupted = Thread.interrupted();
         try {
             work.run();
@@ -287,7 +301,7 @@ public final class Storage implements Store {
      * Installs the received snapshots and makes them durable. This must happen before the log records that it starts
      * after them.
      */
-    private void install(List<Save> saves) {
+    private void installSnapshots(List<Save> saves) {
         if (saves.stream().anyMatch(save -> save.snapshot() != null)) {
             inTransaction = true;
             inSave = true;
@@ -296,33 +310,33 @@ public final class Storage implements Store {
                     .forEach(save -> save.snapshot().install());
             inSave = false;
             inTransaction = false;
-            state.sync();
+            state.flushAndWait();
         }
     }
 
     private void saveGroup(Save save) {
-        Group group = group(save.groupId());
-        HardStateFile.Promise promise = fence.promise(group.id);
-        if (save.hardState() != null && (promise == null || !save.hardState().equals(promise.hardState()))) {
-            fence.promise(group.id, save.hardState(), isForgetful(group.id));
-            promisesChanged = true;
+        StoredGroup group = getOrCreateGroup(save.groupId());
+        HardStateFile.ReplicaRecord stored = hardStateFile.replicaRecord(group.id);
+        if (save.hardState() != null && (stored == null || !save.hardState().equals(stored.hardState()))) {
+            hardStateFile.setHardState(group.id, save.hardState(), isRecovering(group.id));
+            hardStateChanged = true;
             if (logs != null) {
-                logs.promise(group.id, save.hardState());
+                logs.appendHardState(group.id, save.hardState());
             }
         }
         if (logs != null) {
-            logs.save(group, save);
+            logs.appendChanges(group, save);
         }
     }
 
     @Override
     public void applyAtomically(Runnable effects) {
-        check();
+        checkNotFailed();
         Invariant.check(!inTransaction, "apply inside a transaction");
-        write(() -> {
+        runWrite(() -> {
             inTransaction = true;
             effects.run();
-            garbage.deleteSome(config.dropRowsPerCommit());
+            garbageCollector.deleteBatch(config.dropRowsPerCommit());
             inTransaction = false;
             state.commit();
         });
@@ -330,28 +344,34 @@ public final class Storage implements Store {
 
     /** Flushes all applied changes and waits until they are durable. */
     void flush() {
-        write(state::sync);
+        runWrite(state::flushAndWait);
     }
 
-    private Group group(int groupId) {
-        Group group = groups.get(groupId);
+    private StoredGroup getOrCreateGroup(int groupId) {
+        StoredGroup group = groups.get(groupId);
         if (group == null) {
-            group = new Group(groupId);
+            group = new StoredGroup(groupId);
             group.stateGeneration = nextGeneration++;
             group.dirty = true;
-            group.tables = new Tables(this, group);
+            group.tables = new GroupTables(this, group);
             groups.put(groupId, group);
         }
         return group;
     }
 
-    private void saveGroupRow(Group group) {
-        state.put(META, Records.groupKey(GROUP, group.id), records.numbers(group.id, group.stateGeneration));
+    private void saveGroupRow(StoredGroup group) {
+        state.put(
+                META_TABLE,
+                RecordCodec.encodeGroupKey(GROUP_ROW, group.id),
+                codec.encodeLongs(group.id, group.stateGeneration));
         group.dirty = false;
     }
 
-    void saveApplied(Group group, long index, long term) {
-        state.put(META, Records.groupKey(APPLIED, group.id), records.numbers(group.id, index, term));
+    void saveApplied(StoredGroup group, long index, long term) {
+        state.put(
+                META_TABLE,
+                RecordCodec.encodeGroupKey(APPLIED_ROW, group.id),
+                codec.encodeLongs(group.id, index, term));
         group.lastApplied = index;
         group.lastAppliedTerm = term;
     }
@@ -364,11 +384,15 @@ public final class Storage implements Store {
      *
      * @param replicaId a random, nonzero id that no replica of this group has ever had on this node (HAZARDS M6)
      */
-    public void join(int groupId, long replica) {
-        check();
-        Invariant.check(replica != 0 && fence.promise(groupId) == null, "a new replica joins", groupId, replica);
+    public void joinGroup(int groupId, long replicaId) {
+        checkNotFailed();
+        Invariant.check(
+                replicaId != 0 && hardStateFile.replicaRecord(groupId) == null,
+                "a new replica joins",
+                groupId,
+                replicaId);
         try {
-            fence.join(groupId, replica);
+            hardStateFile.addJoiningReplica(groupId, replicaId);
         } catch (RuntimeException e) {
             throw fail(e);
         }
@@ -377,18 +401,19 @@ public final class Storage implements Store {
     /** Stores the group's membership in a table next to the state machine's tables, so that snapshots include it. */
     @Override
     public void saveMembers(int groupId, Members members) {
-        group(groupId).tables.table(MEMBERS).put(IDENTITY_KEY, records.bytes(members.toBytes()));
+        getOrCreateGroup(groupId).tables.table(MEMBERS_TABLE).put(IDENTITY_KEY, codec.encodeBytes(members.toBytes()));
     }
 
     @Override
     public Members loadMembers(int groupId) {
-        byte[] row = tables(groupId).table(MEMBERS).get(IDENTITY_KEY);
+        byte[] row = tables(groupId).table(MEMBERS_TABLE).get(IDENTITY_KEY);
         if (row == null) {
             return null;
         }
-        byte[] members = records.bytesOf(row);
+        byte[] members = codec.decodeBytes(row);
         if (members == null) {
-            throw new StorageException("the members of group " + groupId + " in " + where + " are damaged" + remedy());
+            throw new StorageException(
+                    "the members of group " + groupId + " in " + location + " are damaged" + repairHint());
         }
         return Members.of(members);
     }
@@ -396,12 +421,12 @@ public final class Storage implements Store {
     // ---- tables and snapshots
 
     /** Returns the tables of a group. The tables of a new group are empty. */
-    public Tables tables(int groupId) {
-        check();
-        return group(groupId).tables;
+    public GroupTables tables(int groupId) {
+        checkNotFailed();
+        return getOrCreateGroup(groupId).tables;
     }
 
-    StateStore state() {
+    StateStore stateStore() {
         return state;
     }
 
@@ -409,9 +434,9 @@ public final class Storage implements Store {
      * Checks that a transaction is active, and writes the group's metadata row if it has changed. Called before each
      * write to the group's tables.
      */
-    void writing(Group group) {
+    void beforeTableWrite(StoredGroup group) {
         if (!inTransaction) {
-            check();
+            checkNotFailed();
             throw new IllegalStateException("tables are written inside apply only");
         }
         if (group.dirty && !inSave) {
@@ -419,44 +444,44 @@ public final class Storage implements Store {
         }
     }
 
-    StateMachine.SnapshotSource openSnapshot(Group group) {
-        check();
+    StateMachine.SnapshotSource openSnapshot(StoredGroup group) {
+        checkNotFailed();
         Invariant.check(!inTransaction, "a snapshot is opened outside transactions");
         try {
-            Engine.View view = state.view(group.tablePrefix(group.stateGeneration));
+            StorageEngine.ReadView view = state.openView(group.tablePrefix(group.stateGeneration));
             SnapshotSource source = new SnapshotSource(this, group, nextGeneration++, view);
-            sources.add(source);
+            openSnapshots.add(source);
             return source;
         } catch (RuntimeException e) {
             throw fail(e);
         }
     }
 
-    TablesView openView(Group group) {
-        check();
+    TablesView openView(StoredGroup group) {
+        checkNotFailed();
         Invariant.check(!inTransaction, "a view is opened outside transactions");
         String prefix = group.tablePrefix(group.stateGeneration);
         try {
-            return new TablesView(this, state.view(prefix), prefix);
+            return new TablesView(this, state.openView(prefix), prefix);
         } catch (RuntimeException e) {
             throw fail(e);
         }
     }
 
-    StateMachine.SnapshotSink receiveSnapshot(Group group, long index, long term) {
-        check();
+    StateMachine.SnapshotSink receiveSnapshot(StoredGroup group, long index, long term) {
+        checkNotFailed();
         return new SnapshotSink(this, group, nextGeneration++, index, term);
     }
 
-    void install(Group group, long generation, long index, long term) {
+    void installSnapshot(StoredGroup group, long generation, long index, long term) {
         if (!inSave) {
             throw new IllegalStateException("a snapshot is installed inside save only");
         }
         Invariant.check(index >= group.lastApplied, "a snapshot is older than the state", index, group.lastApplied);
-        String old = group.tablePrefix(group.stateGeneration);
-        for (String name : state.tables()) {
-            if (name.startsWith(old)) {
-                discard(name);
+        String oldPrefix = group.tablePrefix(group.stateGeneration);
+        for (String name : state.tableNames()) {
+            if (name.startsWith(oldPrefix)) {
+                discardTable(name);
             }
         }
         group.stateGeneration = generation;
@@ -465,8 +490,8 @@ public final class Storage implements Store {
     }
 
     /** Schedules a table for incremental deletion. Each {@link #applyAtomically} deletes some of its rows. */
-    void discard(String table) {
-        garbage.add(table);
+    void discardTable(String table) {
+        garbageCollector.add(table);
     }
 
     /**
@@ -478,16 +503,16 @@ public final class Storage implements Store {
      * @param nowMs the monotonic time in ms; a snapshot's idle time starts with the first call after it was opened or
      *     read
      */
-    public void maintain(long nowMs) {
-        check();
-        sources.removeIf(source -> source.expire(nowMs, config.snapshotMaxMs()));
+    public void runMaintenance(long nowMs) {
+        checkNotFailed();
+        openSnapshots.removeIf(source -> source.closeIfIdle(nowMs, config.snapshotIdleTimeoutMs()));
         try {
-            if (!garbage.isEmpty()) {
+            if (!garbageCollector.isEmpty()) {
                 applyAtomically(() -> {});
             }
-            state.maintain();
+            state.runMaintenance();
             if (logs != null) {
-                logs.rest();
+                logs.sealWhenIdle();
             }
         } catch (RuntimeException e) {
             throw fail(e);
@@ -497,16 +522,17 @@ public final class Storage implements Store {
     // ---- groups
 
     /** Returns the ids of all groups that have stored data. */
-    public List<Integer> groups() {
+    public List<Integer> groupIds() {
         return List.copyOf(groups.keySet());
     }
 
     @Override
     public void markRecovered(int groupId) {
-        check();
-        if (isForgetful(groupId)) {
-            fence.promise(groupId, fence.promise(groupId).hardState(), false);
-            promisesChanged = true;
+        checkNotFailed();
+        if (isRecovering(groupId)) {
+            hardStateFile.setHardState(
+                    groupId, hardStateFile.replicaRecord(groupId).hardState(), false);
+            hardStateChanged = true;
         }
     }
 
@@ -514,22 +540,24 @@ public final class Storage implements Store {
      * Removes a group. The removal is durable on return, and later applies delete the group's rows. A crash during the
      * call leaves either the complete group or a replica that is marked as recovering.
      */
-    public void remove(int groupId) {
-        check();
-        Group group = groups.remove(groupId);
+    public void removeGroup(int groupId) {
+        checkNotFailed();
+        StoredGroup group = groups.remove(groupId);
         try {
-            fence.remove(groupId);
-            fence.write();
+            hardStateFile.removeGroup(groupId);
+            hardStateFile.write();
             if (group != null) {
-                state.tables().stream().filter(name -> Group.live(name, group)).forEach(this::discard);
-                state.delete(META, Records.groupKey(GROUP, groupId));
-                state.delete(META, Records.groupKey(APPLIED, groupId));
-                state.sync();
+                state.tableNames().stream()
+                        .filter(name -> StoredGroup.isLiveTable(name, group))
+                        .forEach(this::discardTable);
+                state.delete(META_TABLE, RecordCodec.encodeGroupKey(GROUP_ROW, groupId));
+                state.delete(META_TABLE, RecordCodec.encodeGroupKey(APPLIED_ROW, groupId));
+                state.flushAndWait();
             }
             if (logs != null) {
-                logs.forget(groupId);
-                logs.write();
-                logs.mark();
+                logs.appendGroupReset(groupId);
+                logs.flush();
+                logs.updateDurableMark();
             }
         } catch (RuntimeException e) {
             throw fail(e);
@@ -540,19 +568,19 @@ public final class Storage implements Store {
      * Returns the id by which the group's members identify the local replica. Returns 0 if the replica is a founding
      * member or does not exist.
      */
-    public long replica(int groupId) {
-        return fence.replica(groupId);
+    public long replicaId(int groupId) {
+        return hardStateFile.replicaId(groupId);
     }
 
     /** Returns true if the group's replica may have lost data that it acknowledged and has not caught up yet. */
-    public boolean isForgetful(int groupId) {
-        HardStateFile.Promise promise = fence.promise(groupId);
-        return promise != null && promise.forgetful();
+    public boolean isRecovering(int groupId) {
+        HardStateFile.ReplicaRecord stored = hardStateFile.replicaRecord(groupId);
+        return stored != null && stored.recovering();
     }
 
     /** Returns the store for the node's own small metadata values. */
-    public NodeMetadata facts() {
-        return facts;
+    public NodeMetadata metadata() {
+        return metadata;
     }
 
     /**
@@ -560,15 +588,15 @@ public final class Storage implements Store {
      * different replica (HAZARDS D11).
      */
     public long incarnation() {
-        return fence.incarnation();
+        return hardStateFile.incarnation();
     }
 
     public DiskUsage usage() {
-        check();
+        checkNotFailed();
         DiskUsage usage = engine.usage();
         return new DiskUsage(
-                usage.lasts(),
-                usage.bytes() + (logs == null ? 0 : logs.bytes()),
+                usage.durable(),
+                usage.bytes() + (logs == null ? 0 : logs.diskUsageBytes()),
                 usage.livePercent(),
                 usage.cleanedBytes());
     }
@@ -580,9 +608,9 @@ public final class Storage implements Store {
 
     // ---- failure and shutdown
 
-    void check() {
+    void checkNotFailed() {
         if (failure != null) {
-            throw new StorageException("the storage in " + where + " stopped: " + reason(failure), failure);
+            throw new StorageException("the storage in " + location + " stopped: " + summarize(failure), failure);
         }
     }
 
@@ -590,11 +618,11 @@ public final class Storage implements Store {
     StorageException fail(Throwable e) {
         if (failure == null) {
             failure = Objects.requireNonNull(e);
-            engine.abandon();
+            engine.disableWrites();
         }
-        return e instanceof StorageException known
-                ? known
-                : new StorageException("the storage in " + where + " failed: " + reason(e), e);
+        return e instanceof StorageException storageException
+                ? storageException
+                : new StorageException("the storage in " + location + " failed: " + summarize(e), e);
     }
 
     /**
@@ -603,8 +631,8 @@ public final class Storage implements Store {
      */
     @Override
     public void close() {
-        sources.forEach(SnapshotSource::close);
-        sources.clear();
+        openSnapshots.forEach(SnapshotSource::close);
+        openSnapshots.clear();
         if (failure == null && !inTransaction) {
             try {
                 flush();
@@ -613,7 +641,7 @@ public final class Storage implements Store {
             }
         }
         try {
-            opened.close();
+            resources.close();
         } catch (Exception e) {
             // All acknowledged writes are already durable.
         }

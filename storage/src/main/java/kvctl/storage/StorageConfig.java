@@ -13,13 +13,13 @@ package kvctl.storage;
  *     in one
  */
 public record StorageConfig(
-        long cacheBytes, int lockWaitMs, long snapshotMaxMs, int dropRowsPerCommit, int segmentBytes) {
+        long cacheBytes, int lockWaitMs, long snapshotIdleTimeoutMs, int dropRowsPerCommit, int segmentBytes) {
     public static final StorageConfig DEFAULT = new StorageConfig(32L << 20, 2_000, 600_000, 256, 6 << 20);
 
     public StorageConfig {
         if (cacheBytes < 1 << 20
                 || lockWaitMs < 0
-                || snapshotMaxMs <= 0
+                || snapshotIdleTimeoutMs <= 0
                 || dropRowsPerCommit <= 0
                 || segmentBytes < 1 << 16) {
             throw new IllegalArgumentException(
@@ -31,12 +31,12 @@ public record StorageConfig(
      * Returns the memtable size that triggers a flush. Changes are batched because each flush rewrites part of the
      * engine's tree, however few rows it has.
      */
-    long gatheredBytes() {
+    long flushThresholdBytes() {
         return Math.max(2 << 20, Math.min(8 << 20, cacheBytes / 4));
     }
 
     /** Returns the memory budget of the {@link RowSizeCache}, which avoids many page reads. */
-    long lengthBytes() {
+    long rowSizeCacheBytes() {
         return cacheBytes / 6;
     }
 }

@@ -20,7 +20,7 @@ public final class StorageException extends RuntimeException {
      * Returns the message suffix that explains how to rebuild a node's tables from the other nodes. The advice must
      * never lead the user to destroy the last good copy.
      */
-    static String copyFromOthers(String node, Path env) {
+    static String repairHint(String node, Path env) {
         return "; 'kvctl cluster repair " + node
                 + "' makes the node copy its tables from the others. For a node that kvctl"
                 + " did not start: if most of the other nodes of each of its groups are up to date, move " + env
@@ -33,19 +33,19 @@ public final class StorageException extends RuntimeException {
      *
      * @param file the corrupt or missing file in the node's data directory
      */
-    public static StorageException forgot(String node, Path file) {
+    public static StorageException forLostFile(String node, Path file) {
         return new StorageException(file + " is damaged or missing, so " + node + " may have forgotten a vote"
-                + beginAnew(node, file.getParent()));
+                + replaceNodeHint(node, file.getParent()));
     }
 
-    private static String beginAnew(String node, Path dir) {
+    private static String replaceNodeHint(String node, Path dir) {
         return "; 'kvctl node replace " + node
                 + "' makes the node copy everything from the others. For a node that kvctl" + " did not start: delete "
                 + dir + " and the file 'origin' in it or next to it, and start the node again";
     }
 
     /** Returns a one-line description of a failure. */
-    static String reason(Throwable e) {
+    static String summarize(Throwable e) {
         if (e instanceof AccessDeniedException denied) {
             return "permission denied for " + denied.getFile(); // The exception's own message is only the file name.
         }

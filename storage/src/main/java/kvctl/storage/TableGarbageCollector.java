@@ -10,13 +10,13 @@ import java.util.List;
  * event loop.
  */
 final class TableGarbageCollector {
-    private static final byte[] FIRST = new byte[0];
+    private static final byte[] MIN_KEY = new byte[0];
 
     /**
      * The maximum number of bytes deleted per call. A row limit alone is not enough, because rows have to be read to be
      * deleted.
      */
-    static final long MOST_BYTES = 8 << 20;
+    static final long MAX_BATCH_BYTES = 8 << 20;
 
     private final StateStore state;
     private final Deque<String> tables = new ArrayDeque<>();
@@ -25,7 +25,7 @@ final class TableGarbageCollector {
      * The key at which deletion resumes in the first queued table. Earlier rows are already deleted, but a scan would
      * read them again until the deletions are flushed to the engine.
      */
-    private byte[] from = FIRST;
+    private byte[] resumeKey = MIN_KEY;
 
     TableGarbageCollector(StateStore state) {
         this.state = state;
@@ -40,24 +40,24 @@ final class TableGarbageCollector {
     }
 
     /** Deletes up to {@code maxRows} rows from the first queued table. Must be called inside a transaction. */
-    void deleteSome(int atMost) {
-        if (tables.isEmpty() || atMost == 0) {
+    void deleteBatch(int maxRows) {
+        if (tables.isEmpty() || maxRows == 0) {
             return;
         }
         String table = tables.peekFirst();
         List<byte[]> keys = new ArrayList<>();
         long[] bytes = {0};
-        state.scan(table, from, (key, value) -> {
+        state.scan(table, resumeKey, (key, value) -> {
             keys.add(key);
             bytes[0] += key.length + value.length;
-            return keys.size() < atMost && bytes[0] < MOST_BYTES;
+            return keys.size() < maxRows && bytes[0] < MAX_BATCH_BYTES;
         });
         keys.forEach(key -> state.delete(table, key));
-        if (keys.size() < atMost && bytes[0] < MOST_BYTES) {
-            state.drop(tables.removeFirst());
-            from = FIRST;
+        if (keys.size() < maxRows && bytes[0] < MAX_BATCH_BYTES) {
+            state.dropTable(tables.removeFirst());
+            resumeKey = MIN_KEY;
         } else {
-            from = keys.get(keys.size() - 1);
+            resumeKey = keys.get(keys.size() - 1);
         }
     }
 }

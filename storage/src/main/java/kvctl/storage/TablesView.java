@@ -6,10 +6,10 @@ package kvctl.storage;
  */
 public final class TablesView implements AutoCloseable {
     private final Storage storage;
-    private final Engine.View view;
+    private final StorageEngine.ReadView view;
     private final String prefix;
 
-    TablesView(Storage storage, Engine.View view, String prefix) {
+    TablesView(Storage storage, StorageEngine.ReadView view, String prefix) {
         this.storage = storage;
         this.view = view;
         this.prefix = prefix;
@@ -17,7 +17,7 @@ public final class TablesView implements AutoCloseable {
 
     /** Visits a table's rows in key order, starting at {@code from} (inclusive), until the visitor returns false. */
     public void scan(String table, byte[] from, RowVisitor visitor) {
-        storage.check();
+        storage.checkNotFailed();
         try {
             view.scan(prefix + table, from, visitor);
         } catch (RuntimeException e) {

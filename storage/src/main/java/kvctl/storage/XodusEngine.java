@@ -29,80 +29,80 @@ import jetbrains.exodus.log.LogConfig;
  * A {@link StorageEngine} backed by Xodus, with one environment and one Xodus store per table. A single writer uses
  * exclusive transactions, so a commit never conflicts and no transaction body runs twice (HAZARDS D6).
  */
-final class XodusEngine implements Engine {
+final class XodusEngine implements StorageEngine {
     /**
      * The cleaner runs when the percentage of live data in the files falls below this value. The value is low because
      * the cleaner competes with the writer, and disk space is cheaper than latency.
      */
-    private static final int LEAST_USE = 33;
+    private static final int MIN_UTILIZATION_PERCENT = 33;
 
     /** When free disk space falls below this value, the cleaner reclaims space aggressively. */
-    private static final long SCARCE_BYTES = 128 << 20;
+    private static final long LOW_SPACE_THRESHOLD_BYTES = 128 << 20;
 
-    private static final int LEAST_USE_WHEN_SCARCE = 85;
+    private static final int LOW_SPACE_MIN_UTILIZATION_PERCENT = 85;
 
-    private final XodusFiles files;
+    private final XodusLogFiles files;
     private final EnvironmentImpl env;
 
     /** The read-only transaction of the reading thread, or null until the next read starts one. */
-    private Transaction read;
+    private Transaction readTxn;
 
     /** The stores opened in the current read transaction, by table name. */
     private final Map<String, Store> stores = new HashMap<>();
 
-    private volatile boolean scarce;
-    private final AtomicInteger views = new AtomicInteger();
+    private volatile boolean isSpaceLow;
+    private final AtomicInteger openViewCount = new AtomicInteger();
 
-    XodusEngine(Path dir, StorageConfig config, XodusFiles files) {
+    XodusEngine(Path dir, StorageConfig config, XodusLogFiles files) {
         this.files = files;
         if (Files.exists(dir.resolve("exodus.properties"))) {
             throw new StorageException(
                     dir.resolve("exodus.properties") + " would override the settings of this store; remove it");
         }
         try {
-            EnvironmentConfig settings = settings(config, files.freeBytes() < SCARCE_BYTES);
+            EnvironmentConfig settings = createSettings(config, files.freeBytes() < LOW_SPACE_THRESHOLD_BYTES);
             Log log = Environments.newLogInstance(LogConfig.create(files, files), settings);
             env = Environments.newInstance(() -> new SpillingEnvironment(log, settings));
         } catch (RuntimeException e) {
             files.closeReaders();
-            throw e instanceof ExodusException ? damaged(dir, e) : e;
+            throw e instanceof ExodusException ? toCorruptionError(dir, e) : e;
         }
     }
 
     /** Converts a Xodus exception, which indicates corrupt or missing files, to a fatal corruption error. */
-    private RuntimeException damaged(Path dir, RuntimeException e) {
-        files.check();
-        return files.damaged(dir + " is damaged or incomplete (" + StorageException.reason(e) + ")");
+    private RuntimeException toCorruptionError(Path dir, RuntimeException e) {
+        files.checkNotFailed();
+        return files.failOnCorruption(dir + " is damaged or incomplete (" + StorageException.summarize(e) + ")");
     }
 
-    private <T> T reading(Supplier<T> read) {
+    private <T> T translateErrors(Supplier<T> action) {
         try {
-            return read.get();
+            return action.get();
         } catch (ExodusException e) {
-            throw damaged(Path.of(files.getLocation()), e);
+            throw toCorruptionError(Path.of(files.getLocation()), e);
         }
     }
 
-    private static EnvironmentConfig settings(StorageConfig config, boolean scarce) {
+    private static EnvironmentConfig createSettings(StorageConfig config, boolean isSpaceLow) {
         return new EnvironmentConfig()
                 .setMemoryUsage(config.cacheBytes())
                 .setLogCacheShared(false)
                 .setLogDurableWrite(false) // Syncs are explicit; see sync().
-                .setLogFileSize(XodusFiles.FILE_BYTES >> 10) // In KiB; a 4 MiB value must fit.
-                .setLogCachePageSize(Trailer.PAGE_BYTES)
+                .setLogFileSize(XodusLogFiles.FILE_BYTES >> 10) // In KiB; a 4 MiB value must fit.
+                .setLogCachePageSize(FileTrailer.PAGE_BYTES)
                 .setManagementEnabled(false)
                 .setEnvGatherStatistics(false)
                 .setEnvMonitorTxnsExpirationTimeout(0) // The monitor would abort an idle node's read transaction.
                 .setEnvCloseForcedly(true)
                 .setEnvTxnReplayMaxCount(0)
-                .setGcMinUtilization(LEAST_USE)
-                .setGcStartIn(scarce ? 0 : 10_000) // In ms; the cleaner starts by reading all data.
+                .setGcMinUtilization(MIN_UTILIZATION_PERCENT)
+                .setGcStartIn(isSpaceLow ? 0 : 10_000) // In ms; the cleaner starts by reading all data.
                 .setGcRunEvery(10) // In seconds; also runs when there are no writes.
                 .setGcTransactionTimeout(10); // How long the cleaner may block the writer, in ms.
     }
 
     /** Returns the end address of the Xodus log. */
-    long position() {
+    long logEndAddress() {
         return env.getLog().getHighAddress();
     }
 
@@ -110,44 +110,44 @@ final class XodusEngine implements Engine {
 
     @Override
     public byte[] get(String table, byte[] key) {
-        return reading(() -> {
-            Store store = store(table);
-            ByteIterable value = store == null ? null : store.get(read, key(key));
-            return value == null ? null : bytes(value);
+        return translateErrors(() -> {
+            Store store = findStore(table);
+            ByteIterable value = store == null ? null : store.get(readTxn, toByteIterable(key));
+            return value == null ? null : toByteArray(value);
         });
     }
 
     @Override
-    public int length(String table, byte[] key) {
-        return reading(() -> {
-            Store store = store(table);
-            ByteIterable value = store == null ? null : store.get(read, key(key));
+    public int valueLength(String table, byte[] key) {
+        return translateErrors(() -> {
+            Store store = findStore(table);
+            ByteIterable value = store == null ? null : store.get(readTxn, toByteIterable(key));
             return value == null ? -1 : value.getLength();
         });
     }
 
     @Override
     public void scan(String table, byte[] from, RowVisitor visitor) {
-        reading(() -> {
-            Store store = store(table);
+        translateErrors(() -> {
+            Store store = findStore(table);
             if (store != null) {
-                scan(store, read, from, visitor);
+                scan(store, readTxn, from, visitor);
             }
             return null;
         });
     }
 
     @Override
-    public List<String> tables() {
-        return reading(() -> env.getAllStoreNames(reader()));
+    public List<String> tableNames() {
+        return translateErrors(() -> env.getAllStoreNames(readTransaction()));
     }
 
     /** Returns the Xodus store of a table, or null if the table does not exist. */
-    private Store store(String table) {
-        Transaction txn = reader();
+    private Store findStore(String table) {
+        Transaction txn = readTransaction();
         Store store = stores.get(table);
         if (store == null) {
-            store = env.openStore(table, kind(table), txn, false);
+            store = env.openStore(table, storeConfigFor(table), txn, false);
             if (store != null) {
                 stores.put(table, store);
             }
@@ -155,11 +155,11 @@ final class XodusEngine implements Engine {
         return store;
     }
 
-    private Transaction reader() {
-        if (read == null) {
-            read = env.beginReadonlyTransaction();
+    private Transaction readTransaction() {
+        if (readTxn == null) {
+            readTxn = env.beginReadonlyTransaction();
         }
-        return read;
+        return readTxn;
     }
 
     /**
@@ -167,18 +167,18 @@ final class XodusEngine implements Engine {
      * emptied.
      */
     @Override
-    public void refresh() {
+    public void refreshReadView() {
         stores.clear();
-        if (read != null) {
-            read.abort();
-            read = null;
+        if (readTxn != null) {
+            readTxn.abort();
+            readTxn = null;
         }
     }
 
     @Override
-    public View view(String prefix) {
-        views.incrementAndGet();
-        return new Snapshot(env.beginReadonlyTransaction(), prefix);
+    public ReadView openView(String prefix) {
+        openViewCount.incrementAndGet();
+        return new XodusReadView(env.beginReadonlyTransaction(), prefix);
     }
 
     @Override
@@ -189,22 +189,22 @@ final class XodusEngine implements Engine {
 
     @Override
     public long freeBytes() {
-        if (scarce) {
-            refresh();
+        if (isSpaceLow) {
+            refreshReadView();
         }
         return files.freeBytes();
     }
 
     @Override
-    public void abandon() {
-        files.abandon();
+    public void disableWrites() {
+        files.disableWrites();
     }
 
     @Override
     public void close() {
-        files.abandonIfFailed();
+        files.disableWritesIfFailed();
         try {
-            refresh();
+            refreshReadView();
             env.close();
         } finally {
             files.closeReaders();
@@ -215,17 +215,17 @@ final class XodusEngine implements Engine {
 
     @Override
     public synchronized void write(Memtable changes) {
-        reading(() -> {
+        translateErrors(() -> {
             commit(changes);
             return null;
         });
-        files.check();
+        files.checkNotFailed();
     }
 
     private void commit(Memtable changes) {
         Transaction txn = env.beginExclusiveTransaction();
-        changes.tables().forEach((table, rows) -> write(txn, table, rows));
-        for (String table : changes.dropped()) {
+        changes.tables().forEach((table, rows) -> writeRows(txn, table, rows));
+        for (String table : changes.droppedTables()) {
             if (env.storeExists(table, txn)) {
                 env.removeStore(table, txn);
             }
@@ -235,13 +235,13 @@ final class XodusEngine implements Engine {
         }
     }
 
-    private void write(Transaction txn, String table, Map<byte[], byte[]> rows) {
-        Store store = env.openStore(table, kind(table), txn);
+    private void writeRows(Transaction txn, String table, Map<byte[], byte[]> rows) {
+        Store store = env.openStore(table, storeConfigFor(table), txn);
         rows.forEach((key, value) -> {
-            if (value == Memtable.DELETED) {
-                store.delete(txn, key(key));
+            if (value == Memtable.TOMBSTONE) {
+                store.delete(txn, toByteIterable(key));
             } else {
-                store.put(txn, key(key), key(value));
+                store.put(txn, toByteIterable(key), toByteIterable(value));
             }
         });
     }
@@ -249,34 +249,35 @@ final class XodusEngine implements Engine {
     @Override
     public synchronized void sync() {
         env.flushAndSync();
-        files.check();
+        files.checkNotFailed();
     }
 
     @Override
-    public synchronized void maintain() {
-        files.check();
-        if (scarce != files.freeBytes() < SCARCE_BYTES) {
-            scarce = !scarce;
+    public synchronized void runMaintenance() {
+        files.checkNotFailed();
+        if (isSpaceLow != files.freeBytes() < LOW_SPACE_THRESHOLD_BYTES) {
+            isSpaceLow = !isSpaceLow;
             env.getEnvironmentConfig()
-                    .setGcMinUtilization(scarce ? LEAST_USE_WHEN_SCARCE : LEAST_USE)
-                    .setGcRunPeriod(scarce ? 500 : 5_000)
-                    .setGcFilesDeletionDelay(scarce ? 0 : 5_000);
+                    .setGcMinUtilization(isSpaceLow ? LOW_SPACE_MIN_UTILIZATION_PERCENT : MIN_UTILIZATION_PERCENT)
+                    .setGcRunPeriod(isSpaceLow ? 500 : 5_000)
+                    .setGcFilesDeletionDelay(isSpaceLow ? 0 : 5_000);
         }
-        boolean rests = scarce && views.get() > 0; // Open views pin all files, so cleaning would only fill the disk.
-        if (rests && !env.getGC().isSuspended()) {
+        boolean suspendCleaner = isSpaceLow
+                && openViewCount.get() > 0; // Open views pin all files, so cleaning would only fill the disk.
+        if (suspendCleaner && !env.getGC().isSuspended()) {
             env.suspendGC();
-        } else if (!rests && env.getGC().isSuspended()) {
+        } else if (!suspendCleaner && env.getGC().isSuspended()) {
             env.resumeGC();
         }
-        if (scarce && !rests) {
+        if (isSpaceLow && !suspendCleaner) {
             env.gc();
         }
     }
 
     private static void scan(Store store, Transaction txn, byte[] from, RowVisitor visitor) {
         try (Cursor cursor = store.openCursor(txn)) {
-            boolean more = from.length == 0 ? cursor.getNext() : cursor.getSearchKeyRange(key(from)) != null;
-            while (more && visitor.row(bytes(cursor.getKey()), bytes(cursor.getValue()))) {
+            boolean more = from.length == 0 ? cursor.getNext() : cursor.getSearchKeyRange(toByteIterable(from)) != null;
+            while (more && visitor.visitRow(toByteArray(cursor.getKey()), toByteArray(cursor.getValue()))) {
                 more = cursor.getNext();
             }
         }
@@ -286,61 +287,61 @@ final class XodusEngine implements Engine {
      * Returns the tree type for a table. State machine tables use a Patricia tree, which finds random keys several
      * times faster. All others, including the append-only logs of old formats, use a B+tree.
      */
-    private static StoreConfig kind(String table) {
-        return table.startsWith(Group.TABLES)
+    private static StoreConfig storeConfigFor(String table) {
+        return table.startsWith(StoredGroup.TABLE_NAME_PREFIX)
                 ? StoreConfig.WITHOUT_DUPLICATES_WITH_PREFIXING
                 : StoreConfig.WITHOUT_DUPLICATES;
     }
 
-    private static ArrayByteIterable key(byte[] bytes) {
+    private static ArrayByteIterable toByteIterable(byte[] bytes) {
         return new ArrayByteIterable(bytes);
     }
 
-    private static byte[] bytes(ByteIterable source) {
+    private static byte[] toByteArray(ByteIterable source) {
         int length = source.getLength();
         if (source instanceof ArrayByteIterable array) {
             byte[] all = array.getBytesUnsafe();
             return all.length == length ? all : Arrays.copyOf(all, length);
         }
         byte[] result = new byte[length];
-        ByteIterator each = source.iterator();
-        if (each instanceof BlockByteIterator blocks) {
-            int done = 0;
-            while (done < length) {
-                int n = blocks.nextBytes(result, done, length - done);
+        ByteIterator iterator = source.iterator();
+        if (iterator instanceof BlockByteIterator blocks) {
+            int copied = 0;
+            while (copied < length) {
+                int n = blocks.nextBytes(result, copied, length - copied);
                 if (n <= 0) {
                     throw new IllegalStateException("a row ends before its length");
                 }
-                done += n;
+                copied += n;
             }
         } else {
             for (int i = 0; i < length; i++) {
-                result[i] = each.next();
+                result[i] = iterator.next();
             }
         }
         return result;
     }
 
-    private final class Snapshot implements View {
+    private final class XodusReadView implements ReadView {
         private final Transaction txn;
         private final String prefix;
 
-        Snapshot(Transaction txn, String prefix) {
+        XodusReadView(Transaction txn, String prefix) {
             this.txn = txn;
             this.prefix = prefix;
         }
 
         @Override
-        public List<String> tables() {
-            List<String> result = new ArrayList<>(reading(() -> env.getAllStoreNames(txn)));
+        public List<String> tableNames() {
+            List<String> result = new ArrayList<>(translateErrors(() -> env.getAllStoreNames(txn)));
             result.removeIf(name -> !name.startsWith(prefix));
             return result;
         }
 
         @Override
         public void scan(String table, byte[] from, RowVisitor visitor) {
-            reading(() -> {
-                Store source = env.openStore(table, kind(table), txn, false);
+            translateErrors(() -> {
+                Store source = env.openStore(table, storeConfigFor(table), txn, false);
                 if (source != null) {
                     XodusEngine.scan(source, txn, from, visitor);
                 }
@@ -352,7 +353,7 @@ final class XodusEngine implements Engine {
         public void close() {
             if (!txn.isFinished()) {
                 txn.abort();
-                views.decrementAndGet();
+                openViewCount.decrementAndGet();
             }
         }
     }

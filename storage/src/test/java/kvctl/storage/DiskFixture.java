@@ -1,6 +1,6 @@
 package kvctl.storage;
 
-import static kvctl.storage.StorageContract.DELHI;
+import static kvctl.storage.StorageContract.DELHI_IDENTITY;
 import static kvctl.storage.StorageContract.bytes;
 
 import java.io.IOException;
@@ -31,11 +31,11 @@ abstract class DiskFixture {
 
     final List<Storage> opened = new ArrayList<>();
     /** The names of the I/O operations performed by the storage's main and background threads. */
-    final List<String> calls = Collections.synchronizedList(new ArrayList<>());
+    final List<String> ioCalls = Collections.synchronizedList(new ArrayList<>());
 
     Path dir;
 
-    int copies;
+    int copyCount;
 
     /** The index of the I/O operation that fails, counted from 0 since the last reset, or -1 for none. */
     int failingCall = -1;
@@ -50,29 +50,29 @@ abstract class DiskFixture {
         opened.forEach(Storage::close);
     }
 
-    Storage open(Path at) {
-        XodusFiles files = new XodusFiles(at.resolve("env"));
-        files.faults(call -> {
-            calls.add(call);
-            if (calls.size() - 1 == failingCall) {
+    Storage open(Path dataDir) {
+        XodusLogFiles files = new XodusLogFiles(dataDir.resolve("env"));
+        files.setFaults(call -> {
+            ioCalls.add(call);
+            if (ioCalls.size() - 1 == failingCall) {
                 throw new IOException("injected EIO");
             }
         });
-        Storage storage = Storage.open(at, DELHI, CONFIG, files);
+        Storage storage = Storage.open(dataDir, DELHI_IDENTITY, CONFIG, files);
         opened.add(storage);
         return storage;
     }
 
     void resetCalls(int failing) {
-        calls.clear();
+        ioCalls.clear();
         failingCall = failing;
     }
 
-    static Map<Path, Long> lengths(Path at) throws IOException {
+    static Map<Path, Long> envFileSizes(Path dataDir) throws IOException {
         Map<Path, Long> lengths = new TreeMap<>();
-        try (Stream<Path> files = Files.list(at.resolve("env"))) {
+        try (Stream<Path> files = Files.list(dataDir.resolve("env"))) {
             for (Path file : files.toList()) {
-                lengths.put(at.relativize(file), Files.size(file));
+                lengths.put(dataDir.relativize(file), Files.size(file));
             }
         }
         return lengths;
@@ -82,25 +82,25 @@ abstract class DiskFixture {
      * Returns a copy of the data directory as a killed process would leave it, with every write that reached the
      * operating system.
      */
-    Path killed() throws IOException {
-        return copy(dir);
+    Path copyAsIfKilled() throws IOException {
+        return copyDirectory(dir);
     }
 
     /**
      * Returns a copy of the data directory after a worst-case power failure, in which the tables lose all unsynced
      * data.
      */
-    Path powerCut() throws IOException {
-        Path cut = copy(dir);
-        Path last = lastFile(cut);
-        cutAt(last, end(last));
+    Path copyAsIfPowerFailed() throws IOException {
+        Path cut = copyDirectory(dir);
+        Path last = lastXodusFile(cut);
+        zeroFrom(last, syncedLength(last));
         return cut;
     }
 
     /** Flushes the storage until all applied changes are in the tables on disk. */
     static void flush(Storage storage) {
         for (int i = 0; i < 3; i++) {
-            storage.maintain(0);
+            storage.runMaintenance(0);
             storage.flush();
         }
     }
@@ -109,7 +109,7 @@ abstract class DiskFixture {
      * Returns the offset after the last nonzero byte of a WAL segment. A batch that contains entries never ends with a
      * zero byte.
      */
-    static int journalEnd(Path file) throws IOException {
+    static int findWalEnd(Path file) throws IOException {
         byte[] bytes = Files.readAllBytes(file);
         int end = bytes.length;
         while (end > 0 && bytes[end - 1] == 0) {
@@ -118,15 +118,15 @@ abstract class DiskFixture {
         return end;
     }
 
-    Path copy(Path from) throws IOException {
-        Path to = temp.resolve("copy" + copies++);
-        for (Path each : allIn(from)) {
+    Path copyDirectory(Path from) throws IOException {
+        Path to = temp.resolve("copy" + copyCount++);
+        for (Path each : listRecursively(from)) {
             Files.copy(each, to.resolve(from.relativize(each).toString()));
         }
         return to;
     }
 
-    private static List<Path> allIn(Path from) throws IOException {
+    private static List<Path> listRecursively(Path from) throws IOException {
         while (true) {
             try (Stream<Path> all = Files.walk(from)) {
                 return all.filter(path -> !path.toString().endsWith(".new")).toList();
@@ -136,58 +136,60 @@ abstract class DiskFixture {
         }
     }
 
-    static Path lastFile(Path at) throws IOException {
+    static Path lastXodusFile(Path dataDir) throws IOException {
         Path last = null;
-        for (Path file : lengths(at).keySet()) {
+        for (Path file : envFileSizes(dataDir).keySet()) {
             if (file.toString().endsWith(".xd")) {
-                last = at.resolve(file);
+                last = dataDir.resolve(file);
             }
         }
         return last;
     }
 
     /** Returns the offset at which the Xodus log ends in its last file, as of the last sync. */
-    static int end(Path lastFile) throws IOException {
+    static int syncedLength(Path lastFile) throws IOException {
         long address = LogUtil.getAddress(lastFile.getFileName().toString());
-        return Trailer.read(lastFile, address).get(0).length();
+        return FileTrailer.read(lastFile, address).get(0).syncedLength();
     }
 
     /** Zeroes the log data of a Xodus file from the given offset on, leaving the trailer intact. */
-    static void cutAt(Path file, long length) throws IOException {
+    static void zeroFrom(Path file, long length) throws IOException {
         try (RandomAccessFile each = new RandomAccessFile(file.toFile(), "rw")) {
             int from = (int) Math.max(0, length);
             each.seek(from);
-            each.write(new byte[XodusFiles.FILE_BYTES - from]);
+            each.write(new byte[XodusLogFiles.FILE_BYTES - from]);
         }
     }
 
-    static void flip(Path file, long at) throws IOException {
+    static void flipBit(Path file, long offset) throws IOException {
         try (RandomAccessFile each = new RandomAccessFile(file.toFile(), "rw")) {
-            each.seek(at);
+            each.seek(offset);
             int old = each.read();
-            each.seek(at);
+            each.seek(offset);
             each.write(old ^ 0x10);
         }
     }
 
-    static void apply(Storage storage, int group, long index, long term) {
+    static void applyUpTo(Storage storage, int group, long index, long term) {
         storage.applyAtomically(() -> {
-            storage.tables(group).table("rows").put(bytes("last"), Records.indexKey(index));
-            storage.tables(group).applied(index, term);
+            storage.tables(group).table("rows").put(bytes("last"), RecordCodec.encodeIndexKey(index));
+            storage.tables(group).setLastApplied(index, term);
         });
     }
 
-    long syncs() {
-        return callsToSave().stream().filter("syncJournal"::equals).count();
+    long walSyncCount() {
+        return callsWithoutPreallocation().stream()
+                .filter("syncJournal"::equals)
+                .count();
     }
 
     /**
      * Returns the recorded I/O operations, excluding the preallocation of WAL segments, which the background thread
      * performs at unpredictable times.
      */
-    List<String> callsToSave() {
-        synchronized (calls) {
-            return calls.stream()
+    List<String> callsWithoutPreallocation() {
+        synchronized (ioCalls) {
+            return ioCalls.stream()
                     .filter(call -> !call.equals("allocateJournal"))
                     .toList();
         }

@@ -10,6 +10,6 @@ class DiskStorageTest extends StorageContract {
 
     @Override
     Storage open() {
-        return Storage.open(dir.resolve("data"), DELHI, StorageConfig.DEFAULT);
+        return Storage.open(dir.resolve("data"), DELHI_IDENTITY, StorageConfig.DEFAULT);
     }
 }

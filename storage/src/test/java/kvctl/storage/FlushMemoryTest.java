@@ -1,6 +1,6 @@
 package kvctl.storage;
 
-import static kvctl.storage.StorageContract.DELHI;
+import static kvctl.storage.StorageContract.DELHI_IDENTITY;
 import static kvctl.storage.StorageContract.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -27,7 +27,7 @@ class FlushMemoryTest extends DiskFixture {
     /** Makes the cleaner start at once, and clean every file with more than 15 % garbage. */
     private static final DiskFaults LOW_DISK_SPACE = new DiskFaults() {
         @Override
-        public void before(String call) {}
+        public void beforeIo(String call) {}
 
         @Override
         public long freeBytes(long bytes) {
@@ -52,7 +52,7 @@ class FlushMemoryTest extends DiskFixture {
 
     private void runWithSmallHeap(String scenario) throws IOException, InterruptedException {
         Path output = temp.resolve("output");
-        Process child = Child.java(FlushMemoryTest.class, HEAP, dir.toString(), scenario)
+        Process child = StorageChildProcess.jvmProcessBuilder(FlushMemoryTest.class, HEAP, dir.toString(), scenario)
                 .redirectErrorStream(true)
                 .redirectOutput(output.toFile())
                 .start();
@@ -78,10 +78,10 @@ class FlushMemoryTest extends DiskFixture {
      * value.
      */
     private static void insertScattered(Path dir) {
-        try (Storage storage = Storage.open(dir, DELHI, SMALL_CACHE)) {
-            put(storage, KEYS, i -> key(i, ""), VALUE_BYTES);
-            put(storage, KEYS / STRIDE, i -> key(i * STRIDE, "/child"), 1);
-            assertThat(count(storage)).isEqualTo(KEYS + KEYS / STRIDE);
+        try (Storage storage = Storage.open(dir, DELHI_IDENTITY, SMALL_CACHE)) {
+            putRows(storage, KEYS, i -> key(i, ""), VALUE_BYTES);
+            putRows(storage, KEYS / STRIDE, i -> key(i * STRIDE, "/child"), 1);
+            assertThat(countRows(storage)).isEqualTo(KEYS + KEYS / STRIDE);
         }
     }
 
@@ -90,15 +90,15 @@ class FlushMemoryTest extends DiskFixture {
      * parent node.
      */
     private static void deleteScattered(Path dir) {
-        try (Storage storage = Storage.open(dir, DELHI, SMALL_CACHE)) {
-            put(storage, KEYS, i -> key(i / 2, i % 2 == 0 ? "a" : "b"), VALUE_BYTES);
+        try (Storage storage = Storage.open(dir, DELHI_IDENTITY, SMALL_CACHE)) {
+            putRows(storage, KEYS, i -> key(i / 2, i % 2 == 0 ? "a" : "b"), VALUE_BYTES);
             storage.applyAtomically(() -> {
                 for (int i = 0; i < KEYS; i += STRIDE) {
-                    rows(storage).delete(key(i / 2, "a"));
+                    rowsTable(storage).delete(key(i / 2, "a"));
                 }
             });
             storage.flush();
-            assertThat(count(storage)).isEqualTo(KEYS - KEYS / STRIDE);
+            assertThat(countRows(storage)).isEqualTo(KEYS - KEYS / STRIDE);
         }
     }
 
@@ -107,25 +107,25 @@ class FlushMemoryTest extends DiskFixture {
      * page of a later file.
      */
     private static void cleanScattered(Path dir) {
-        try (Storage storage = Storage.open(dir, DELHI, SMALL_CACHE, LOW_DISK_SPACE)) {
-            put(storage, KEYS / STRIDE, i -> key(i * STRIDE, ""), 1);
-            put(storage, KEYS / STRIDE, i -> key(i * STRIDE, "/child"), 1);
-            put(storage, KEYS, i -> key(i, ""), VALUE_BYTES);
+        try (Storage storage = Storage.open(dir, DELHI_IDENTITY, SMALL_CACHE, LOW_DISK_SPACE)) {
+            putRows(storage, KEYS / STRIDE, i -> key(i * STRIDE, ""), 1);
+            putRows(storage, KEYS / STRIDE, i -> key(i * STRIDE, "/child"), 1);
+            putRows(storage, KEYS, i -> key(i, ""), VALUE_BYTES);
             // Shrinking rows turns the first file into garbage, and enough of the others to start the cleaner.
-            put(storage, KEYS / 10, i -> key(i, ""), 1);
-            put(storage, KEYS / 4, i -> key(i * 4 + 1, ""), VALUE_BYTES);
+            putRows(storage, KEYS / 10, i -> key(i, ""), 1);
+            putRows(storage, KEYS / 4, i -> key(i * 4 + 1, ""), VALUE_BYTES);
             await().atMost(Duration.ofSeconds(20)).until(() -> {
-                storage.maintain(0);
-                return XodusFiles.addresses(dir.resolve("env")).get(0) > 0;
+                storage.runMaintenance(0);
+                return XodusLogFiles.listFileAddresses(dir.resolve("env")).get(0) > 0;
             });
-            assertThat(count(storage)).isEqualTo(KEYS + KEYS / STRIDE);
+            assertThat(countRows(storage)).isEqualTo(KEYS + KEYS / STRIDE);
         }
     }
 
-    private static void put(Storage storage, int count, IntFunction<byte[]> keys, int valueBytes) {
+    private static void putRows(Storage storage, int count, IntFunction<byte[]> keys, int valueBytes) {
         for (int i = 0; i < count; i++) {
             byte[] key = keys.apply(i);
-            storage.applyAtomically(() -> rows(storage).put(key, new byte[valueBytes]));
+            storage.applyAtomically(() -> rowsTable(storage).put(key, new byte[valueBytes]));
             if (i % 1_000 == 999) {
                 storage.flush();
             }
@@ -137,13 +137,13 @@ class FlushMemoryTest extends DiskFixture {
         return bytes((1_000_000 + number) + suffix);
     }
 
-    private static Tables.Table rows(Storage storage) {
+    private static GroupTables.Table rowsTable(Storage storage) {
         return storage.tables(1).table("rows");
     }
 
-    private static int count(Storage storage) {
+    private static int countRows(Storage storage) {
         int[] count = {0};
-        rows(storage).scan(new byte[0], (key, value) -> ++count[0] > 0);
+        rowsTable(storage).scan(new byte[0], (key, value) -> ++count[0] > 0);
         return count[0];
     }
 }

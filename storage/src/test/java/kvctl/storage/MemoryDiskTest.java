@@ -1,13 +1,13 @@
 package kvctl.storage;
 
-import static kvctl.storage.StorageContract.DELHI;
-import static kvctl.storage.StorageContract.append;
+import static kvctl.storage.StorageContract.DELHI_IDENTITY;
 import static kvctl.storage.StorageContract.bytes;
-import static kvctl.storage.StorageContract.chunks;
+import static kvctl.storage.StorageContract.describeLog;
 import static kvctl.storage.StorageContract.entries;
 import static kvctl.storage.StorageContract.entry;
-import static kvctl.storage.StorageContract.log;
-import static kvctl.storage.StorageContract.promise;
+import static kvctl.storage.StorageContract.readChunks;
+import static kvctl.storage.StorageContract.saveEntries;
+import static kvctl.storage.StorageContract.saveHardState;
 import static kvctl.storage.StorageContract.text;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -31,14 +31,15 @@ import org.junit.jupiter.api.Test;
 class MemoryDiskTest {
     private final MemoryDisk disk = new MemoryDisk();
 
-    private Storage open(MemoryDisk on) {
-        return Storage.inMemory(on, DELHI, 1, new StorageConfig(1 << 20, 0, 1_000, 256, 512 << 10));
+    private Storage open(MemoryDisk memoryDisk) {
+        return Storage.openSimulated(
+                memoryDisk, DELHI_IDENTITY, 1, new StorageConfig(1 << 20, 0, 1_000, 256, 512 << 10));
     }
 
     private static void apply(Storage storage, int group, long index, long term, String value) {
         storage.applyAtomically(() -> {
             storage.tables(group).table("rows").put(bytes("a"), bytes(value));
-            storage.tables(group).applied(index, term);
+            storage.tables(group).setLastApplied(index, term);
         });
     }
 
@@ -47,13 +48,13 @@ class MemoryDiskTest {
     }
 
     /** Corrupts the given entry in the first segment of the write-ahead log. */
-    private void damage(int group, long index) {
-        Segments segments = disk.segments();
-        byte[] file = new byte[segments.bytes()];
+    private void corruptEntry(int group, long index) {
+        WalSegments segments = disk.segments();
+        byte[] file = new byte[segments.segmentBytes()];
         segments.read(0, file);
         for (int at = 0; at < file.length - 40; at++) {
-            ByteBuffer here = ByteBuffer.wrap(file, at, 40);
-            if (here.get() == 5 && here.getInt() == group && here.getLong(at + 13) == index) {
+            ByteBuffer window = ByteBuffer.wrap(file, at, 40);
+            if (window.get() == 5 && window.getInt() == group && window.getLong(at + 13) == index) {
                 file[at + 33] ^= 1;
                 segments.write(0, 0, file, file.length);
                 return;
@@ -67,13 +68,13 @@ class MemoryDiskTest {
      * until then.
      */
     @Test
-    void onlyANumberOfAReplicaNeedsANewerVersion() {
+    void formatIsUpgradedOnlyWhenAReplicaIdIsStored() {
         Storage storage = open(disk);
         storage.save(List.of(new Save(1, new HardState(3, 2), null, entries(1, 10, 1), null)));
-        assertThat(HardStateFile.read(disk.witness()).format()).isEqualTo(HardStateFile.FORMAT);
-        storage.join(2, 77);
+        assertThat(HardStateFile.read(disk.metadataStore()).format()).isEqualTo(HardStateFile.FORMAT);
+        storage.joinGroup(2, 77);
         storage.close();
-        assertThat(HardStateFile.read(disk.witness()).format()).isEqualTo(HardStateFile.WITH_REPLICAS);
+        assertThat(HardStateFile.read(disk.metadataStore()).format()).isEqualTo(HardStateFile.FORMAT_WITH_REPLICA_IDS);
         storage = open(disk);
         assertThat(storage.restore(1).hardState()).isEqualTo(new HardState(3, 2));
         assertThat(storage.restore(1).replicaId()).isZero();
@@ -81,35 +82,36 @@ class MemoryDiskTest {
     }
 
     @Test
-    void aCrashLosesWhatWasAppliedAndTheLogBringsItAgain() {
+    void crashLosesUnflushedStateButNotTheLog() {
         Storage storage = open(disk);
-        storage.save(append(1, entries(1, 10, 1)));
+        storage.save(saveEntries(1, entries(1, 10, 1)));
         apply(storage, 1, 3, 1, "v3");
         disk.crash(0);
-        Storage again = open(disk);
-        assertThat(log(again.restore(1))).isEqualTo(log(entries(1, 10, 1)));
-        assertThat(again.restore(1).recovering()).isFalse();
-        assertThat(again.tables(1).lastApplied()).isZero();
-        assertThat(get(again, 1)).isNull();
-        apply(again, 1, 3, 1, "v3");
-        again.maintain(0);
-        apply(again, 1, 5, 1, "v5");
-        disk.crash(disk.unfinished());
+        Storage reopened = open(disk);
+        assertThat(describeLog(reopened.restore(1))).isEqualTo(describeLog(entries(1, 10, 1)));
+        assertThat(reopened.restore(1).recovering()).isFalse();
+        assertThat(reopened.tables(1).lastApplied()).isZero();
+        assertThat(get(reopened, 1)).isNull();
+        apply(reopened, 1, 3, 1, "v3");
+        reopened.runMaintenance(0);
+        apply(reopened, 1, 5, 1, "v5");
+        disk.crash(disk.pendingTaskCount());
         assertThat(open(disk).tables(1).lastApplied()).isEqualTo(3);
         assertThat(get(open(disk), 1)).isEqualTo("v3");
     }
 
     @Test
-    void D10_aTornWriteIsCutOffAndNothingElse() {
+    void D10_tornWriteIsDiscardedWithoutLosingEarlierData() {
         for (int seed = 0; seed < 50; seed++) {
-            MemoryDisk each = new MemoryDisk();
-            Storage storage = open(each);
-            storage.save(promise(1, 3, 1));
-            storage.save(append(1, entries(1, 5, 1)));
-            each.tearNextWrite(new SplittableRandom(seed));
-            assertThatThrownBy(() -> storage.save(append(1, entries(6, 90, 2)))).isInstanceOf(StorageException.class);
-            each.crash(0);
-            RestoredState restored = open(each).restore(1);
+            MemoryDisk testDisk = new MemoryDisk();
+            Storage storage = open(testDisk);
+            storage.save(saveHardState(1, 3, 1));
+            storage.save(saveEntries(1, entries(1, 5, 1)));
+            testDisk.tearNextWrite(new SplittableRandom(seed));
+            assertThatThrownBy(() -> storage.save(saveEntries(1, entries(6, 90, 2))))
+                    .isInstanceOf(StorageException.class);
+            testDisk.crash(0);
+            RestoredState restored = open(testDisk).restore(1);
             assertThat(restored.recovering()).isFalse();
             assertThat(restored.hardState()).isEqualTo(new HardState(3, 1));
             assertThat(restored.entries()).hasSizeBetween(5, 90);
@@ -117,83 +119,83 @@ class MemoryDiskTest {
     }
 
     @Test
-    void D4_diskThatForgetsSyncedWritesIsForgetful() {
+    void D4_lossOfSyncedWritesMarksReplicaAsRecovering() {
         Storage storage = open(disk);
-        storage.save(promise(1, 1, 1));
-        storage.save(append(1, entries(1, 5, 1)));
-        storage.save(append(1, entries(6, 9, 1)));
-        assertThat(disk.forget(1)).isEqualTo(1);
-        Storage again = open(disk);
-        assertThat(log(again.restore(1))).isEqualTo(log(entries(1, 5, 1)));
-        assertThat(again.restore(1).recovering()).isTrue();
+        storage.save(saveHardState(1, 1, 1));
+        storage.save(saveEntries(1, entries(1, 5, 1)));
+        storage.save(saveEntries(1, entries(6, 9, 1)));
+        assertThat(disk.crashAndLoseWrites(1)).isEqualTo(1);
+        Storage reopened = open(disk);
+        assertThat(describeLog(reopened.restore(1))).isEqualTo(describeLog(entries(1, 5, 1)));
+        assertThat(reopened.restore(1).recovering()).isTrue();
         disk.crash(0);
-        again = open(disk);
-        assertThat(again.restore(1).recovering()).isTrue();
-        again.markRecovered(1);
+        reopened = open(disk);
+        assertThat(reopened.restore(1).recovering()).isTrue();
+        reopened.markRecovered(1);
         assertThat(open(disk).restore(1).recovering())
                 .as("not before the next save")
                 .isTrue();
-        again = open(disk);
-        again.restore(1);
-        again.markRecovered(1);
-        again.save(append(1, entries(6, 6, 2)));
+        reopened = open(disk);
+        reopened.restore(1);
+        reopened.markRecovered(1);
+        reopened.save(saveEntries(1, entries(6, 6, 2)));
         disk.crash(0);
         assertThat(open(disk).restore(1).recovering()).isFalse();
     }
 
     @Test
-    void D4_forgottenVoteIsRemembered() {
+    void D4_voteLostFromWalIsRestoredFromHardStateFile() {
         Storage storage = open(disk);
-        storage.save(promise(1, 1, 1));
-        storage.save(promise(1, 2, 3));
-        disk.forget(1);
+        storage.save(saveHardState(1, 1, 1));
+        storage.save(saveHardState(1, 2, 3));
+        disk.crashAndLoseWrites(1);
         assertThat(open(disk).restore(1).hardState()).isEqualTo(new HardState(2, 3));
         assertThat(open(disk).restore(1).recovering()).isTrue();
     }
 
     /** The entries after the corrupt one are still readable, but they are dropped because a log cannot have gaps. */
     @Test
-    void D5_D10_aDamagedEntryThatTheStateLacksMakesTheNodeForgetful() {
+    void D5_D10_corruptUnappliedEntryMarksReplicaAsRecovering() {
         Storage storage = open(disk);
-        storage.save(promise(1, 1, 1));
+        storage.save(saveHardState(1, 1, 1));
         for (int i = 1; i <= 20; i++) {
-            storage.save(append(1, entries(i, i, 1)));
+            storage.save(saveEntries(1, entries(i, i, 1)));
         }
         apply(storage, 1, 5, 1, "5");
         storage.close();
-        damage(1, 12);
+        corruptEntry(1, 12);
         for (int pass = 0; pass < 2; pass++) {
-            Storage again = open(disk);
-            RestoredState restored = again.restore(1);
+            Storage reopened = open(disk);
+            RestoredState restored = reopened.restore(1);
             assertThat(restored.recovering()).isTrue();
             assertThat(restored.hardState()).isEqualTo(new HardState(1, 1));
             assertThat(restored.logStart()).isEqualTo(new LogStart(5, 1));
             assertThat(restored.entries()).isEmpty();
-            assertThat(get(again, 1)).isEqualTo("5");
-            again.close();
+            assertThat(get(reopened, 1)).isEqualTo("5");
+            reopened.close();
         }
-        Storage again = open(disk);
-        again.restore(1);
-        again.save(append(1, entries(6, 13, 2)));
-        again.close();
-        assertThat(log(open(disk).restore(1))).isEqualTo(log(entries(6, 13, 2)));
+        Storage reopened = open(disk);
+        reopened.restore(1);
+        reopened.save(saveEntries(1, entries(6, 13, 2)));
+        reopened.close();
+        assertThat(describeLog(open(disk).restore(1))).isEqualTo(describeLog(entries(6, 13, 2)));
     }
 
     /** The segments are small in this test, so the first ones soon become obsolete. */
     @Test
-    void D5_aDamagedEntryThatTheStateHoldsLosesNothing() {
+    void D5_corruptAppliedEntryCausesNoDataLoss() {
         Storage storage = open(disk);
-        storage.save(promise(1, 1, 1));
+        storage.save(saveHardState(1, 1, 1));
         long last = 0;
-        while (disk.segments().count() < 4) {
-            storage.save(append(1, List.of(Entry.command(++last, 1, new byte[50_000]))));
+        while (disk.segments().fileCount() < 4) {
+            storage.save(saveEntries(1, List.of(Entry.command(++last, 1, new byte[50_000]))));
             if (last > 3) {
                 apply(storage, 1, last - 3, 1, "state");
             }
-            storage.maintain(0);
+            storage.runMaintenance(0);
         }
         storage.close();
-        damage(1, 2);
+        corruptEntry(1, 2);
         RestoredState restored = open(disk).restore(1);
         assertThat(restored.recovering()).isFalse();
         assertThat(restored.logStart().index()).isBetween(2L, last - 3);
@@ -201,23 +203,24 @@ class MemoryDiskTest {
     }
 
     @Test
-    void D8_failedWriteOrSyncIsFinal() {
+    void D8_failedWriteOrSyncIsFatal() {
         for (boolean write : new boolean[] {true, false}) {
-            MemoryDisk each = new MemoryDisk();
-            Storage storage = open(each);
-            storage.save(append(1, entries(1, 1, 1)));
+            MemoryDisk testDisk = new MemoryDisk();
+            Storage storage = open(testDisk);
+            storage.save(saveEntries(1, entries(1, 1, 1)));
             if (write) {
-                each.failWrite(2);
+                testDisk.failNthWrite(2);
             } else {
-                each.failSync(2);
+                testDisk.failNthSync(2);
             }
-            storage.save(append(1, entries(2, 2, 1)));
-            assertThatThrownBy(() -> storage.save(append(1, entries(3, 3, 1)))).isInstanceOf(StorageException.class);
-            long syncs = each.syncs();
+            storage.save(saveEntries(1, entries(2, 2, 1)));
+            assertThatThrownBy(() -> storage.save(saveEntries(1, entries(3, 3, 1))))
+                    .isInstanceOf(StorageException.class);
+            long syncs = testDisk.syncCount();
             assertThatThrownBy(() -> storage.save(List.of())).isInstanceOf(StorageException.class);
-            assertThat(each.syncs()).isEqualTo(syncs);
-            each.crash(0);
-            assertThat(open(each).restore(1).entries()).hasSize(write ? 2 : 3);
+            assertThat(testDisk.syncCount()).isEqualTo(syncs);
+            testDisk.crash(0);
+            assertThat(open(testDisk).restore(1).entries()).hasSize(write ? 2 : 3);
         }
     }
 
@@ -226,27 +229,27 @@ class MemoryDiskTest {
      * write.
      */
     @Test
-    void S12_entriesThatWaitForAMajorityDoNotKeepTheWholeJournal() {
+    void S12_uncommittedEntriesDoNotPinTheWholeWal() {
         Storage storage = open(disk);
-        storage.save(promise(1, 1, 1));
-        storage.save(append(1, entries(1, 3, 1)));
+        storage.save(saveHardState(1, 1, 1));
+        storage.save(saveEntries(1, entries(1, 3, 1)));
         for (int i = 1; i <= 400; i++) {
-            storage.save(append(2, List.of(Entry.command(i, 1, new byte[50_000]))));
+            storage.save(saveEntries(2, List.of(Entry.command(i, 1, new byte[50_000]))));
             apply(storage, 2, i, 1, "state");
-            storage.maintain(i);
+            storage.runMaintenance(i);
         }
-        assertThat(disk.segments().count()).isLessThan(16);
+        assertThat(disk.segments().fileCount()).isLessThan(16);
         disk.crash(0);
-        Storage again = open(disk);
-        assertThat(log(again.restore(1))).isEqualTo(log(entries(1, 3, 1)));
-        assertThat(again.restore(1).recovering()).isFalse();
-        RestoredState other = again.restore(2);
+        Storage reopened = open(disk);
+        assertThat(describeLog(reopened.restore(1))).isEqualTo(describeLog(entries(1, 3, 1)));
+        assertThat(reopened.restore(1).recovering()).isFalse();
+        RestoredState other = reopened.restore(2);
         assertThat(other.recovering()).isFalse();
         assertThat(other.logStart().index() + other.entries().size()).isEqualTo(400);
     }
 
     @Test
-    void D17_failureInABatchOfGroupsAcknowledgesNone() {
+    void D17_failedMultiGroupSavePersistsNothing() {
         Storage storage = open(disk);
         List<Save> first = new ArrayList<>();
         List<Save> second = new ArrayList<>();
@@ -257,10 +260,10 @@ class MemoryDiskTest {
         storage.save(first);
         assertThatThrownBy(() -> storage.save(second)).isInstanceOf(StorageException.class);
         disk.crash(1);
-        Storage again = open(disk);
+        Storage reopened = open(disk);
         for (int group = 1; group <= 5; group++) {
-            RestoredState restored = again.restore(group);
-            assertThat(log(restored)).isEqualTo(log(entries(1, 5, 1)));
+            RestoredState restored = reopened.restore(group);
+            assertThat(describeLog(restored)).isEqualTo(describeLog(entries(1, 5, 1)));
             assertThat(restored.hardState()).isEqualTo(new HardState(1, 1));
             assertThat(restored.recovering()).isFalse();
         }
@@ -269,7 +272,7 @@ class MemoryDiskTest {
     /** Runs maintenance until all applied changes are on the disk. */
     private static void flush(Storage storage) {
         for (int i = 0; i < 6; i++) {
-            storage.maintain(0);
+            storage.runMaintenance(0);
         }
     }
 
@@ -278,19 +281,19 @@ class MemoryDiskTest {
      * the rest.
      */
     @Test
-    void D2_S12_entriesThatAreWrittenAgainAreNeverThereInPart() {
+    void D2_S12_crashWhileRewritingEntriesLosesNoneOfThem() {
         Storage storage = open(disk);
-        storage.save(promise(1, 1, 1));
-        storage.save(append(1, entries(1, 4, 1)));
+        storage.save(saveHardState(1, 1, 1));
+        storage.save(saveEntries(1, entries(1, 4, 1)));
         apply(storage, 1, 4, 1, "state");
         flush(storage);
         for (int i = 5; i <= 9; i++) {
-            storage.save(append(1, List.of(Entry.command(i, 1, new byte[150_000]))));
+            storage.save(saveEntries(1, List.of(Entry.command(i, 1, new byte[150_000]))));
         }
         for (int i = 1; i <= 200; i++) {
-            storage.save(append(2, List.of(Entry.command(i, 1, new byte[50_000]))));
+            storage.save(saveEntries(2, List.of(Entry.command(i, 1, new byte[50_000]))));
             apply(storage, 2, i, 1, "state");
-            storage.maintain(i);
+            storage.runMaintenance(i);
             if (i % 10 == 0) {
                 disk.crash(i % 3);
                 storage = open(disk);
@@ -303,65 +306,65 @@ class MemoryDiskTest {
                 apply(storage, 2, i, 1, "again");
             }
         }
-        assertThat(disk.segments().count()).isLessThan(14);
+        assertThat(disk.segments().fileCount()).isLessThan(14);
     }
 
-    private static List<byte[]> snapshot() {
-        Storage source = Storage.inMemory(new MemoryDisk(), DELHI, 1, StorageConfig.DEFAULT);
-        source.save(append(1, entries(1, 50, 4)));
+    private static List<byte[]> createSnapshotChunks() {
+        Storage source = Storage.openSimulated(new MemoryDisk(), DELHI_IDENTITY, 1, StorageConfig.DEFAULT);
+        source.save(saveEntries(1, entries(1, 50, 4)));
         source.applyAtomically(() -> {
             for (int i = 0; i < 100; i++) {
                 source.tables(1).table("rows").put(bytes("key" + i), bytes("value" + i));
             }
             source.tables(1).table("rows").put(bytes("a"), bytes("new"));
-            source.tables(1).applied(50, 4);
+            source.tables(1).setLastApplied(50, 4);
         });
-        return chunks(source.tables(1).openSnapshot(), 200);
+        return readChunks(source.tables(1).openSnapshot(), 200);
     }
 
     @Test
-    void S1_S5_crashDuringInstallLeavesOldOrNew() {
-        List<byte[]> chunks = snapshot();
+    void S1_S5_crashDuringSnapshotInstallLeavesOldOrNewState() {
+        List<byte[]> chunks = createSnapshotChunks();
         boolean seenOld = false;
         boolean seenNew = false;
         for (int write = 1; write <= chunks.size() + 8; write++) {
-            MemoryDisk each = new MemoryDisk();
-            Storage storage = open(each);
-            storage.save(append(1, entries(1, 10, 1)));
+            MemoryDisk testDisk = new MemoryDisk();
+            Storage storage = open(testDisk);
+            storage.save(saveEntries(1, entries(1, 10, 1)));
             apply(storage, 1, 10, 1, "old");
             flush(storage);
-            each.failWrite(write);
+            testDisk.failNthWrite(write);
             try {
                 StateMachine.SnapshotSink sink = storage.tables(1).receiveSnapshot(50, 4);
                 chunks.forEach(sink::write);
                 storage.save(List.of(new Save(1, new HardState(4, 0), new LogStart(50, 4), List.of(), sink)));
                 for (int i = 0; i < 7; i++) {
-                    storage.maintain(i);
+                    storage.runMaintenance(i);
                 }
             } catch (StorageException e) {
                 // This is the injected failure.
             }
-            each.crash(each.unfinished() * (write % 2));
-            Storage again = open(each);
-            RestoredState restored = again.restore(1);
-            boolean isNew = "new".equals(get(again, 1));
+            testDisk.crash(testDisk.pendingTaskCount() * (write % 2));
+            Storage reopened = open(testDisk);
+            RestoredState restored = reopened.restore(1);
+            boolean isNew = "new".equals(get(reopened, 1));
             seenNew |= isNew;
             seenOld |= !isNew;
-            assertThat(get(again, 1)).isEqualTo(isNew ? "new" : "old");
-            assertThat(again.tables(1).lastApplied()).isEqualTo(isNew ? 50 : 10);
+            assertThat(get(reopened, 1)).isEqualTo(isNew ? "new" : "old");
+            assertThat(reopened.tables(1).lastApplied()).isEqualTo(isNew ? 50 : 10);
             assertThat(restored.logStart().index() + restored.entries().size()).isEqualTo(isNew ? 50 : 10);
             int[] rows = {0};
-            again.tables(1).table("rows").scan(new byte[0], (key, value) -> ++rows[0] > 0);
+            reopened.tables(1).table("rows").scan(new byte[0], (key, value) -> ++rows[0] > 0);
             assertThat(rows[0]).isEqualTo(isNew ? 101 : 1);
         }
         assertThat(seenOld && seenNew).isTrue();
     }
 
     @Test
-    void S5_leftOversOfATransferAreDeletedAfterARestart() {
-        List<byte[]> chunks = snapshot();
+    void S5_partialSnapshotIsDeletedAfterRestart() {
+        List<byte[]> chunks = createSnapshotChunks();
         Storage storage = open(disk);
-        storage.save(append(1, entries(1, 10, 1)));
+        storage.save(saveEntries(1, entries(1, 10, 1)));
         apply(storage, 1, 10, 1, "old");
         flush(storage);
         long before = storage.usage().bytes();
@@ -370,29 +373,29 @@ class MemoryDiskTest {
         flush(storage);
         assertThat(storage.usage().bytes()).isGreaterThan(before);
         disk.crash(100);
-        Storage again = open(disk);
-        flush(again);
-        assertThat(again.usage().bytes()).isEqualTo(before);
-        StateMachine.SnapshotSink aborted = again.tables(1).receiveSnapshot(50, 4);
+        Storage reopened = open(disk);
+        flush(reopened);
+        assertThat(reopened.usage().bytes()).isEqualTo(before);
+        StateMachine.SnapshotSink aborted = reopened.tables(1).receiveSnapshot(50, 4);
         aborted.write(chunks.get(0));
         aborted.abort();
-        flush(again);
-        assertThat(again.usage().bytes()).isEqualTo(before);
+        flush(reopened);
+        assertThat(reopened.usage().bytes()).isEqualTo(before);
     }
 
     @Test
-    void S5_leftOversOfRepeatedTransfersDoNotPileUp() {
-        List<byte[]> chunks = snapshot();
-        Storage storage = Storage.inMemory(disk, DELHI, 1, new StorageConfig(1 << 20, 0, 1, 1, 6 << 20));
+    void S5_abortedSnapshotTransfersDoNotAccumulate() {
+        List<byte[]> chunks = createSnapshotChunks();
+        Storage storage = Storage.openSimulated(disk, DELHI_IDENTITY, 1, new StorageConfig(1 << 20, 0, 1, 1, 6 << 20));
         long before = storage.usage().bytes();
-        long one = 0;
+        long bytesPerTransfer = 0;
         for (int transfer = 1; transfer <= 20; transfer++) {
             StateMachine.SnapshotSink sink = storage.tables(1).receiveSnapshot(50, 4);
             chunks.forEach(sink::write);
             sink.abort();
             flush(storage);
-            one = transfer == 1 ? storage.usage().bytes() - before : one;
-            assertThat(storage.usage().bytes() - before).isLessThanOrEqualTo(2 * one);
+            bytesPerTransfer = transfer == 1 ? storage.usage().bytes() - before : bytesPerTransfer;
+            assertThat(storage.usage().bytes() - before).isLessThanOrEqualTo(2 * bytesPerTransfer);
         }
     }
 
@@ -409,20 +412,20 @@ class MemoryDiskTest {
             }
         });
         flush(storage);
-        long left = storage.usage().bytes();
-        storage.remove(1);
-        for (int i = 0; i < 100 && left > before; i++) {
-            storage.maintain(i);
+        long remainingBytes = storage.usage().bytes();
+        storage.removeGroup(1);
+        for (int i = 0; i < 100 && remainingBytes > before; i++) {
+            storage.runMaintenance(i);
             long now = storage.usage().bytes();
-            assertThat(left - now).isBetween(0L, TableGarbageCollector.MOST_BYTES + large.length);
-            left = now;
+            assertThat(remainingBytes - now).isBetween(0L, TableGarbageCollector.MAX_BATCH_BYTES + large.length);
+            remainingBytes = now;
         }
-        assertThat(left).isEqualTo(before);
+        assertThat(remainingBytes).isEqualTo(before);
     }
 
     @Test
-    void S10_chunksOutOfOrderOrDamagedAreRefused() {
-        List<byte[]> chunks = snapshot();
+    void S10_outOfOrderOrCorruptSnapshotChunksAreRejected() {
+        List<byte[]> chunks = createSnapshotChunks();
         Storage storage = open(disk);
         StateMachine.SnapshotSink sink = storage.tables(1).receiveSnapshot(50, 4);
         sink.write(chunks.get(0));
@@ -439,38 +442,38 @@ class MemoryDiskTest {
      * must reflect a prefix of them.
      */
     @Test
-    void D1_D14_randomCrashesLeaveAStateThatTheLogGoesOnFrom() {
+    void D1_D14_stateAndLogStayConsistentAfterRandomCrashes() {
         for (long seed = 1; seed <= 50; seed++) {
             SplittableRandom random = new SplittableRandom(seed);
-            MemoryDisk each = new MemoryDisk();
-            Storage storage = open(each);
+            MemoryDisk testDisk = new MemoryDisk();
+            Storage storage = open(testDisk);
             List<Entry> saved = new ArrayList<>();
-            List<String> states = new ArrayList<>(List.of(state(storage)));
+            List<String> states = new ArrayList<>(List.of(describeState(storage)));
             for (int step = 1; step < 200; step++) {
                 int applied = (int) storage.tables(1).lastApplied();
-                int what = random.nextInt(10);
-                if (what < 4) {
+                int action = random.nextInt(10);
+                if (action < 4) {
                     int from = applied + random.nextInt(saved.size() - applied + 1);
                     saved.subList(from, saved.size()).clear();
                     byte[] command = new byte[random.nextInt(60_000)];
                     List<Entry> more = List.of(Entry.command(from + 1, step, command), entry(from + 2, step));
                     saved.addAll(more);
-                    HardState promise = new HardState(step, random.nextInt(3));
-                    storage.save(List.of(new Save(1, promise, null, more, null)));
-                } else if (what < 7 && saved.size() > applied) {
+                    HardState hardState = new HardState(step, random.nextInt(3));
+                    storage.save(List.of(new Save(1, hardState, null, more, null)));
+                } else if (action < 7 && saved.size() > applied) {
                     int to = applied + 1 + random.nextInt(saved.size() - applied);
                     apply(storage, 1, to, saved.get(to - 1).term(), seed + ":" + step);
-                    states.add(state(storage));
-                } else if (what < 9) {
-                    storage.maintain(step);
+                    states.add(describeState(storage));
+                } else if (action < 9) {
+                    storage.runMaintenance(step);
                 } else {
-                    each.crash(random.nextInt(each.unfinished() + 1));
-                    storage = open(each);
+                    testDisk.crash(random.nextInt(testDisk.pendingTaskCount() + 1));
+                    storage = open(testDisk);
                     RestoredState restored = storage.restore(1);
                     int start = (int) restored.logStart().index();
                     assertThat(restored.recovering()).as("seed " + seed).isFalse();
-                    assertThat(log(restored)).isEqualTo(log(saved.subList(start, saved.size())));
-                    assertThat(states).as("seed " + seed).contains(state(storage));
+                    assertThat(describeLog(restored)).isEqualTo(describeLog(saved.subList(start, saved.size())));
+                    assertThat(states).as("seed " + seed).contains(describeState(storage));
                     assertThat((long) start)
                             .isLessThanOrEqualTo(storage.tables(1).lastApplied());
                 }
@@ -478,7 +481,7 @@ class MemoryDiskTest {
         }
     }
 
-    private static String state(Storage storage) {
+    private static String describeState(Storage storage) {
         return storage.tables(1).lastApplied() + " " + get(storage, 1);
     }
 }

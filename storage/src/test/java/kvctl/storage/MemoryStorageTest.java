@@ -6,6 +6,6 @@ class MemoryStorageTest extends StorageContract {
 
     @Override
     Storage open() {
-        return Storage.inMemory(disk, DELHI, 1, StorageConfig.DEFAULT);
+        return Storage.openSimulated(disk, DELHI_IDENTITY, 1, StorageConfig.DEFAULT);
     }
 }

@@ -1,6 +1,6 @@
 package kvctl.storage;
 
-import static kvctl.storage.StorageContract.DELHI;
+import static kvctl.storage.StorageContract.DELHI_IDENTITY;
 import static kvctl.storage.StorageContract.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Timeout;
  */
 @Timeout(3_000)
 class PowerCutTest {
-    private static final int STATES = "full".equals(System.getProperty("kvctl.rounds")) ? 20_000 : 150;
+    private static final int CRASH_STATES = "full".equals(System.getProperty("kvctl.rounds")) ? 20_000 : 150;
     private static final int STATES_PER_RUN = 50;
     private static final int SECTOR_BYTES = 512;
     private static final StorageConfig CONFIG = new StorageConfig(1 << 20, 0, 1_000, 64, 256 << 10);
@@ -42,95 +42,95 @@ class PowerCutTest {
 
     private Random random;
     private Path dir;
-    private int states;
+    private int checkedStates;
 
     /**
      * The content of each file as of its last sync, by file name. WAL segments are not tracked, because each of their
      * writes is synchronous.
      */
-    private final Map<String, byte[]> synced = new TreeMap<>();
+    private final Map<String, byte[]> syncedFiles = new TreeMap<>();
 
     /** The acknowledged log entries, which must survive the next power failure. */
     private List<Entry> log;
 
     /** The save that is in flight, or null between saves. */
-    private Save under;
+    private Save inFlightSave;
 
-    private HardState promise;
+    private HardState hardState;
 
     @Test
-    void D10_D4_whereverThePowerFailsNothingAcknowledgedIsLost() throws IOException {
-        for (int run = 1; states < STATES; run++) {
+    void D10_D4_powerFailureAtAnyPointLosesNoAcknowledgedData() throws IOException {
+        for (int run = 1; checkedStates < CRASH_STATES; run++) {
             random = new Random(run);
             dir = temp.resolve("run" + run);
-            synced.clear();
+            syncedFiles.clear();
             log = new ArrayList<>();
-            under = null;
-            promise = HardState.INITIAL;
-            write(states + STATES_PER_RUN);
-            delete(dir);
+            inFlightSave = null;
+            hardState = HardState.INITIAL;
+            runWorkload(checkedStates + STATES_PER_RUN);
+            deleteRecursively(dir);
         }
-        System.out.printf("power cuts: %d states of a disk, nothing was lost%n", states);
+        System.out.printf("power cuts: %d states of a disk, nothing was lost%n", checkedStates);
     }
 
-    private void write(int enough) {
-        try (Storage storage = Storage.open(dir, DELHI, CONFIG, new Calls())) {
+    private void runWorkload(int targetStates) {
+        try (Storage storage = Storage.open(dir, DELHI_IDENTITY, CONFIG, new PowerFailureInjector())) {
             storage.save(List.of(new Save(2, new HardState(3, 1), null, StorageContract.entries(1, 3, 3), null)));
-            while (states < enough) {
+            while (checkedStates < targetStates) {
                 int applied = (int) storage.tables(1).lastApplied();
-                int what = random.nextInt(10);
-                if (what < 6) {
-                    save(storage, applied);
-                } else if (what < 9 && log.size() > applied) {
+                int action = random.nextInt(10);
+                if (action < 6) {
+                    saveRandomEntries(storage, applied);
+                } else if (action < 9 && log.size() > applied) {
                     int to = applied + 1 + random.nextInt(log.size() - applied);
                     storage.applyAtomically(() -> {
-                        storage.tables(1).table("rows").put(bytes("key" + random.nextInt(20)), noise(5_000));
-                        storage.tables(1).table("rows").put(bytes("last"), Records.indexKey(to));
-                        storage.tables(1).applied(to, log.get(to - 1).term());
+                        storage.tables(1).table("rows").put(bytes("key" + random.nextInt(20)), randomBytes(5_000));
+                        storage.tables(1).table("rows").put(bytes("last"), RecordCodec.encodeIndexKey(to));
+                        storage.tables(1).setLastApplied(to, log.get(to - 1).term());
                     });
                 } else {
-                    storage.maintain(0);
+                    storage.runMaintenance(0);
                 }
             }
         }
     }
 
-    private void save(Storage storage, int applied) {
+    private void saveRandomEntries(Storage storage, int applied) {
         boolean replaces = random.nextInt(5) == 0;
         int from = replaces ? applied + random.nextInt(log.size() - applied + 1) : log.size();
-        long term = promise.currentTerm() + (replaces ? 1 : 0);
+        long term = hardState.currentTerm() + (replaces ? 1 : 0);
         HardState next = replaces ? new HardState(term, random.nextInt(3)) : null;
         List<Entry> entries = new ArrayList<>();
         for (int i = 1; i <= 1 + random.nextInt(3); i++) {
-            entries.add(Entry.command(from + i, term, noise(random.nextInt(10) == 0 ? 60_000 : 2_000)));
+            entries.add(Entry.command(from + i, term, randomBytes(random.nextInt(10) == 0 ? 60_000 : 2_000)));
         }
         Save save = new Save(1, next, null, entries, null);
-        set(save);
+        setInFlightSave(save);
         storage.save(List.of(save));
         acknowledge(save);
     }
 
-    private synchronized void set(Save save) {
-        under = save;
+    private synchronized void setInFlightSave(Save save) {
+        inFlightSave = save;
     }
 
     private synchronized void acknowledge(Save save) {
-        log = with(save, save.entries().size());
-        promise = save.hardState() == null ? promise : save.hardState();
-        under = null;
+        log = logAfterSave(save, save.entries().size());
+        hardState = save.hardState() == null ? hardState : save.hardState();
+        inFlightSave = null;
     }
 
-    private List<Entry> with(Save save, int first) {
+    private List<Entry> logAfterSave(Save save, int entryCount) {
         List<Entry> result =
                 new ArrayList<>(log.subList(0, (int) save.entries().get(0).index() - 1));
-        result.addAll(save.entries().subList(0, first));
+        result.addAll(save.entries().subList(0, entryCount));
         return result;
     }
 
-    private byte[] noise(int most) {
-        byte[] noise = new byte[random.nextInt(most)];
-        random.nextBytes(noise);
-        return noise;
+    private byte[] randomBytes(int maxBytes) {
+        byte[] data = new byte[random.nextInt(maxBytes)];
+        random.nextBytes(data);
+        return data;
     }
 
     // ---- disk simulation
@@ -139,62 +139,62 @@ class PowerCutTest {
      * Simulates power failures at random I/O operations. It serializes the operations, so that the files can be
      * captured before and after each one.
      */
-    private final class Calls implements DiskFaults {
+    private final class PowerFailureInjector implements DiskFaults {
         @Override
-        public void before(String call) {}
+        public void beforeIo(String call) {}
 
         @Override
-        public void around(String call, Call body) throws IOException {
+        public void interceptIo(String call, IoOperation body) throws IOException {
             synchronized (PowerCutTest.this) {
-                boolean cuts = log != null && random.nextInt(12) == 0;
-                Map<String, byte[]> before = cuts ? files(dir) : Map.of();
+                boolean failsNow = log != null && random.nextInt(12) == 0;
+                Map<String, byte[]> before = failsNow ? readFilesWithRetry(dir) : Map.of();
                 body.run();
-                if (cuts) {
-                    assertNothingIsLost(call, cut(call, before, files(dir)));
+                if (failsNow) {
+                    assertNothingIsLost(call, createCrashImage(call, before, readFilesWithRetry(dir)));
                 }
-                note(call);
+                recordSyncedFiles(call);
             }
         }
     }
 
     /** Records the file contents that an I/O operation has made durable. */
-    private void note(String call) throws IOException {
+    private void recordSyncedFiles(String call) throws IOException {
         if (call.equals("sync")) {
-            Map<String, byte[]> now = files(dir);
+            Map<String, byte[]> now = readFilesWithRetry(dir);
             now.keySet().removeIf(name -> !name.startsWith("env"));
-            synced.putAll(now); // Only the last file has changed since it was last synced.
+            syncedFiles.putAll(now); // Only the last file has changed since it was last synced.
         } else if (call.equals("syncPromises")) {
-            synced.put("promises", Files.readAllBytes(dir.resolve("promises")));
+            syncedFiles.put("promises", Files.readAllBytes(dir.resolve("promises")));
         } else if (call.equals("syncDirectory")) {
-            synced.keySet().removeIf(name -> !Files.exists(dir.resolve(name)));
+            syncedFiles.keySet().removeIf(name -> !Files.exists(dir.resolve(name)));
         }
     }
 
-    private Path cut(String call, Map<String, byte[]> before, Map<String, byte[]> now) throws IOException {
-        Path to = temp.resolve("cut" + states++);
-        int newOfTen = random.nextInt(11);
-        Map<String, byte[]> all = new TreeMap<>(synced);
+    private Path createCrashImage(String call, Map<String, byte[]> before, Map<String, byte[]> now) throws IOException {
+        Path to = temp.resolve("cut" + checkedStates++);
+        int writtenTenths = random.nextInt(11);
+        Map<String, byte[]> all = new TreeMap<>(syncedFiles);
         all.putAll(now);
         for (Map.Entry<String, byte[]> file : all.entrySet()) {
             String name = file.getKey();
-            byte[] old = name.startsWith("journal") ? before.get(name) : synced.get(name);
+            byte[] old = name.startsWith("journal") ? before.get(name) : syncedFiles.get(name);
             boolean durable =
                     name.startsWith("journal") && !call.equals("syncJournal") && !call.equals("allocateJournal");
             boolean missing = !now.containsKey(name) || old == null;
             if (durable) {
-                put(to.resolve(name), file.getValue());
+                writeSparseFile(to.resolve(name), file.getValue());
             } else if (name.equals("mark") ? random.nextBoolean() : !missing || random.nextBoolean()) {
-                put(to.resolve(name), torn(old, file.getValue(), newOfTen));
+                writeSparseFile(to.resolve(name), tearSectors(old, file.getValue(), writtenTenths));
             }
         }
         return to;
     }
 
-    private byte[] torn(byte[] old, byte[] now, int newOfTen) {
+    private byte[] tearSectors(byte[] old, byte[] now, int writtenTenths) {
         byte[] result = now.clone();
         for (int at = 0; at < now.length; at += SECTOR_BYTES) {
             int end = Math.min(now.length, at + SECTOR_BYTES);
-            if (random.nextInt(10) >= newOfTen) {
+            if (random.nextInt(10) >= writtenTenths) {
                 if (old == null || old.length < end) {
                     Arrays.fill(result, at, end, (byte) 0);
                 } else {
@@ -205,21 +205,21 @@ class PowerCutTest {
         return result;
     }
 
-    private static Map<String, byte[]> files(Path at) throws IOException {
+    private static Map<String, byte[]> readFilesWithRetry(Path root) throws IOException {
         while (true) {
             try {
-                return filesNow(at);
+                return readFiles(root);
             } catch (NoSuchFileException | UncheckedIOException e) {
                 continue; // The other thread has just renamed a file, so retry.
             }
         }
     }
 
-    private static Map<String, byte[]> filesNow(Path at) throws IOException {
+    private static Map<String, byte[]> readFiles(Path root) throws IOException {
         Map<String, byte[]> files = new TreeMap<>();
-        try (Stream<Path> all = Files.walk(at)) {
+        try (Stream<Path> all = Files.walk(root)) {
             for (Path each : all.filter(Files::isRegularFile).toList()) {
-                String name = at.relativize(each).toString();
+                String name = root.relativize(each).toString();
                 if (!name.equals("reserve") && !name.equals("lock")) {
                     files.put(name, Files.readAllBytes(each));
                 }
@@ -229,7 +229,7 @@ class PowerCutTest {
     }
 
     /** Writes a sparse file, skipping blocks of zeros to save time. */
-    private static void put(Path file, byte[] content) throws IOException {
+    private static void writeSparseFile(Path file, byte[] content) throws IOException {
         Files.createDirectories(file.getParent());
         byte[] zeros = new byte[4_096];
         try (RandomAccessFile out = new RandomAccessFile(file.toFile(), "rw")) {
@@ -244,44 +244,52 @@ class PowerCutTest {
         }
     }
 
-    private static void delete(Path folder) throws IOException {
-        try (Stream<Path> all = Files.walk(folder)) {
+    private static void deleteRecursively(Path directory) throws IOException {
+        try (Stream<Path> all = Files.walk(directory)) {
             for (Path each : all.sorted((a, b) -> b.compareTo(a)).toList()) {
                 Files.delete(each);
             }
         }
     }
 
-    private static List<String> text(List<Entry> entries, int from) {
+    private static List<String> describeEntries(List<Entry> entries, int from) {
         return entries.subList(from, entries.size()).stream()
                 .map(entry -> entry + " " + Arrays.hashCode(entry.command()))
                 .toList();
     }
 
-    private void assertNothingIsLost(String call, Path cut) throws IOException {
-        String what = "%s, state %d, during %s".formatted(dir.getFileName(), states, call);
-        try (Storage storage = Storage.open(cut, DELHI, CONFIG)) {
+    private void assertNothingIsLost(String call, Path crashImage) throws IOException {
+        String description = "%s, state %d, during %s".formatted(dir.getFileName(), checkedStates, call);
+        try (Storage storage = Storage.open(crashImage, DELHI_IDENTITY, CONFIG)) {
             RestoredState restored = storage.restore(1);
-            assertThat(restored.recovering()).as(what).isFalse();
-            assertThat(storage.restore(2).recovering()).as(what).isFalse();
+            assertThat(restored.recovering()).as(description).isFalse();
+            assertThat(storage.restore(2).recovering()).as(description).isFalse();
             int start = (int) restored.logStart().index();
             List<List<Entry>> possible = new ArrayList<>(List.of(log));
-            for (int first = 1; under != null && first <= under.entries().size(); first++) {
-                possible.add(with(under, first));
+            for (int entryCount = 1;
+                    inFlightSave != null && entryCount <= inFlightSave.entries().size();
+                    entryCount++) {
+                possible.add(logAfterSave(inFlightSave, entryCount));
             }
-            assertThat(possible.stream().filter(each -> each.size() >= start).map(each -> text(each, start)))
-                    .as(what)
-                    .contains(text(restored.entries(), 0));
+            assertThat(possible.stream().filter(each -> each.size() >= start).map(each -> describeEntries(each, start)))
+                    .as(description)
+                    .contains(describeEntries(restored.entries(), 0));
             assertThat(restored.hardState())
-                    .as(what)
-                    .isIn(promise, under == null || under.hardState() == null ? promise : under.hardState());
+                    .as(description)
+                    .isIn(
+                            hardState,
+                            inFlightSave == null || inFlightSave.hardState() == null
+                                    ? hardState
+                                    : inFlightSave.hardState());
             long applied = storage.tables(1).lastApplied();
             byte[] last = storage.tables(1).table("rows").get(bytes("last"));
-            assertThat(last == null ? 0 : Records.index(last)).as(what).isEqualTo(applied);
+            assertThat(last == null ? 0 : RecordCodec.decodeIndexKey(last))
+                    .as(description)
+                    .isEqualTo(applied);
             assertThat(applied)
-                    .as(what)
+                    .as(description)
                     .isBetween((long) start, start + (long) restored.entries().size());
         }
-        delete(cut);
+        deleteRecursively(crashImage);
     }
 }

@@ -1,6 +1,6 @@
 package kvctl.storage;
 
-import static kvctl.storage.StorageContract.DELHI;
+import static kvctl.storage.StorageContract.DELHI_IDENTITY;
 import static kvctl.storage.StorageContract.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -28,22 +28,22 @@ class SpillTest extends DiskFixture {
     private static final int VALUE_BYTES = 4_000;
 
     @Test
-    void D21_D1_crashDuringAFlushThatSpillsLeavesAllOfItOrNone() throws IOException {
+    void D21_D1_spillingFlushIsAtomicAcrossCrashes() throws IOException {
         List<Path> crashes = Collections.synchronizedList(new ArrayList<>());
         AtomicBoolean recording = new AtomicBoolean();
         DiskFaults crashAfterEachSync = new DiskFaults() {
             @Override
-            public void before(String call) {}
+            public void beforeIo(String call) {}
 
             @Override
-            public void around(String call, Call body) throws IOException {
+            public void interceptIo(String call, IoOperation body) throws IOException {
                 body.run();
                 if (recording.get() && call.equals("sync")) {
-                    crashes.add(killed());
+                    crashes.add(copyAsIfKilled());
                 }
             }
         };
-        try (Storage storage = Storage.open(dir, DELHI, CONFIG, crashAfterEachSync)) {
+        try (Storage storage = Storage.open(dir, DELHI_IDENTITY, CONFIG, crashAfterEachSync)) {
             overwriteAll(storage, 1);
             recording.set(true);
             overwriteAll(storage, 2);
@@ -52,12 +52,12 @@ class SpillTest extends DiskFixture {
 
         List<Integer> recovered = new ArrayList<>();
         for (Path crash : crashes) {
-            try (Storage storage = Storage.open(crash, DELHI, CONFIG)) {
-                recovered.add(generation(storage));
+            try (Storage storage = Storage.open(crash, DELHI_IDENTITY, CONFIG)) {
+                recovered.add(readGeneration(storage));
                 overwriteAll(storage, 3);
             }
-            try (Storage storage = Storage.open(crash, DELHI, CONFIG)) {
-                assertThat(generation(storage)).isEqualTo(3);
+            try (Storage storage = Storage.open(crash, DELHI_IDENTITY, CONFIG)) {
+                assertThat(readGeneration(storage)).isEqualTo(3);
             }
         }
         assertThat(recovered).startsWith(1, 1).endsWith(2).isSorted();
@@ -68,9 +68,9 @@ class SpillTest extends DiskFixture {
         Random random = new Random(38);
         List<Map<String, String>> model = List.of(new TreeMap<>(), new TreeMap<>(), new TreeMap<>());
         for (int round = 0; round < 5; round++) {
-            try (Storage storage = Storage.open(dir, DELHI, CONFIG)) {
+            try (Storage storage = Storage.open(dir, DELHI_IDENTITY, CONFIG)) {
                 for (int table = 0; table < model.size(); table++) {
-                    assertThat(read(storage, "t" + table)).isEqualTo(model.get(table));
+                    assertThat(readTable(storage, "t" + table)).isEqualTo(model.get(table));
                 }
                 storage.applyAtomically(() -> {
                     for (int i = 0; i < ROWS; i++) {
@@ -103,15 +103,15 @@ class SpillTest extends DiskFixture {
     }
 
     /** Returns the generation of the rows, after checking that all are present and have the same one. */
-    private static int generation(Storage storage) {
-        List<Integer> generations = read(storage, "rows").values().stream()
+    private static int readGeneration(Storage storage) {
+        List<Integer> generations = readTable(storage, "rows").values().stream()
                 .map(value -> (int) value.charAt(0))
                 .toList();
         assertThat(generations).hasSize(ROWS).containsOnly(generations.get(0));
         return generations.get(0);
     }
 
-    private static Map<String, String> read(Storage storage, String table) {
+    private static Map<String, String> readTable(Storage storage, String table) {
         Map<String, String> rows = new TreeMap<>();
         storage.tables(1).table(table).scan(new byte[0], (key, value) -> {
             rows.put(new String(key, StandardCharsets.UTF_8), new String(value, StandardCharsets.UTF_8));

@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Test;
 
 /** The contract tests that {@link Storage} must pass both on a real disk and on a simulated disk. */
 abstract class StorageContract {
-    static final Identity DELHI = new Identity("c-1", "delhi", 1);
-    static final byte[] START = new byte[0];
+    static final StorageIdentity DELHI_IDENTITY = new StorageIdentity("c-1", "delhi", 1);
+    static final byte[] EMPTY = new byte[0];
 
     Storage storage;
 
@@ -65,33 +65,33 @@ abstract class StorageContract {
         return entries;
     }
 
-    static List<Save> append(int group, List<Entry> entries) {
+    static List<Save> saveEntries(int group, List<Entry> entries) {
         return List.of(new Save(group, null, null, entries, null));
     }
 
-    static List<Save> promise(int group, long term, int vote) {
+    static List<Save> saveHardState(int group, long term, int vote) {
         return List.of(new Save(group, new HardState(term, vote), null, List.of(), null));
     }
 
-    static List<Save> cut(int group, long index, long term) {
+    static List<Save> saveLogStart(int group, long index, long term) {
         return List.of(new Save(group, null, new LogStart(index, term), List.of(), null));
     }
 
-    static List<String> log(RestoredState restored) {
+    static List<String> describeLog(RestoredState restored) {
         return restored.entries().stream()
                 .map(e -> e.index() + ":" + e.term() + ":" + e.kind() + ":" + text(e.command()))
                 .toList();
     }
 
-    static List<String> log(List<Entry> entries) {
-        return log(new RestoredState(HardState.INITIAL, LogStart.INITIAL, entries, false));
+    static List<String> describeLog(List<Entry> entries) {
+        return describeLog(new RestoredState(HardState.INITIAL, LogStart.INITIAL, entries, false));
     }
 
     /** Marks the log as applied up to {@code index}, and writes one row in the same transaction. */
-    void apply(int group, long index, long term, String key, String value) {
+    void applyUpTo(int group, long index, long term, String key, String value) {
         storage.applyAtomically(() -> {
             storage.tables(group).table("rows").put(bytes(key), bytes(value));
-            storage.tables(group).applied(index, term);
+            storage.tables(group).setLastApplied(index, term);
         });
     }
 
@@ -107,7 +107,7 @@ abstract class StorageContract {
         return rows;
     }
 
-    static List<byte[]> chunks(StateMachine.SnapshotSource source, int maxBytes) {
+    static List<byte[]> readChunks(StateMachine.SnapshotSource source, int maxBytes) {
         List<byte[]> chunks = new ArrayList<>();
         for (byte[] chunk = source.read(maxBytes); chunk.length > 0; chunk = source.read(maxBytes)) {
             chunks.add(chunk);
@@ -116,7 +116,7 @@ abstract class StorageContract {
     }
 
     @Test
-    void newGroupHasNothing() {
+    void newGroupIsEmpty() {
         storage = open();
         assertThat(storage.restore(1)).isEqualTo(RestoredState.EMPTY);
         assertThat(storage.tables(1).lastApplied()).isZero();
@@ -124,7 +124,7 @@ abstract class StorageContract {
     }
 
     @Test
-    void savedEntriesAndPromisesAreRestored() {
+    void savedEntriesAndHardStateAreRestored() {
         storage = open();
         List<Entry> entries = new ArrayList<>(entries(1, 300, 2));
         entries.add(Entry.noop(301, 3));
@@ -132,72 +132,73 @@ abstract class StorageContract {
                 new Save(1, new HardState(3, 2), null, entries, null),
                 new Save(2, new HardState(7, 0), null, entries(1, 2, 7), null)));
         reopen();
-        assertThat(log(storage.restore(1))).isEqualTo(log(entries));
+        assertThat(describeLog(storage.restore(1))).isEqualTo(describeLog(entries));
         assertThat(storage.restore(1).hardState()).isEqualTo(new HardState(3, 2));
-        assertThat(log(storage.restore(2))).isEqualTo(log(entries(1, 2, 7)));
+        assertThat(describeLog(storage.restore(2))).isEqualTo(describeLog(entries(1, 2, 7)));
         assertThat(storage.restore(2).hardState()).isEqualTo(new HardState(7, 0));
         assertThat(storage.restore(2).recovering()).isFalse();
-        assertThat(storage.groups()).containsExactly(1, 2);
+        assertThat(storage.groupIds()).containsExactly(1, 2);
     }
 
     @Test
     void entriesReplaceTheConflictingTail() {
         storage = open();
-        storage.save(append(1, entries(1, 10, 1)));
-        storage.save(append(1, entries(4, 5, 2)));
-        storage.save(append(1, entries(6, 6, 2)));
+        storage.save(saveEntries(1, entries(1, 10, 1)));
+        storage.save(saveEntries(1, entries(4, 5, 2)));
+        storage.save(saveEntries(1, entries(6, 6, 2)));
         reopen();
         List<Entry> expected = new ArrayList<>(entries(1, 3, 1));
         expected.addAll(entries(4, 6, 2));
-        assertThat(log(storage.restore(1))).isEqualTo(log(expected));
+        assertThat(describeLog(storage.restore(1))).isEqualTo(describeLog(expected));
     }
 
     @Test
-    void gapInTheLogIsRefused() {
+    void gapInTheLogIsRejected() {
         storage = open();
-        storage.save(append(1, entries(1, 3, 1)));
-        assertThatThrownBy(() -> storage.save(append(1, entries(5, 5, 1)))).isInstanceOf(StorageException.class);
+        storage.save(saveEntries(1, entries(1, 3, 1)));
+        assertThatThrownBy(() -> storage.save(saveEntries(1, entries(5, 5, 1)))).isInstanceOf(StorageException.class);
     }
 
     /**
      * The storage may retain any part of a compacted log prefix, but it must never drop the entries after that prefix.
      */
     @Test
-    void whatTheStateLacksAndWhatFollowsADroppedPrefixStays() {
+    void entriesAfterCompactedPrefixSurviveRestart() {
         storage = open();
-        storage.save(append(1, entries(1, 1000, 1)));
-        apply(1, 990, 1, "a", "1");
-        storage.save(cut(1, 990, 1));
-        storage.save(append(1, entries(1001, 1002, 1)));
+        storage.save(saveEntries(1, entries(1, 1000, 1)));
+        applyUpTo(1, 990, 1, "a", "1");
+        storage.save(saveLogStart(1, 990, 1));
+        storage.save(saveEntries(1, entries(1001, 1002, 1)));
         for (long last = 1002; last < 1010; last++) {
             reopen();
             RestoredState restored = storage.restore(1);
             assertThat(restored.logStart().index()).isLessThanOrEqualTo(990);
-            assertThat(log(restored)).isEqualTo(log(entries(restored.logStart().index() + 1, last, 1)));
-            storage.save(append(1, entries(last + 1, last + 1, 1)));
+            assertThat(describeLog(restored))
+                    .isEqualTo(describeLog(entries(restored.logStart().index() + 1, last, 1)));
+            storage.save(saveEntries(1, entries(last + 1, last + 1, 1)));
         }
     }
 
     @Test
-    void S3_logThatDoesNotHoldTheNewStartIsDropped() {
+    void S3_logThatConflictsWithNewLogStartIsDiscarded() {
         storage = open();
-        storage.save(append(1, entries(1, 20, 1)));
-        apply(1, 10, 3, "a", "1");
-        storage.save(cut(1, 10, 3));
+        storage.save(saveEntries(1, entries(1, 20, 1)));
+        applyUpTo(1, 10, 3, "a", "1");
+        storage.save(saveLogStart(1, 10, 3));
         reopen();
         assertThat(storage.restore(1).logStart()).isEqualTo(new LogStart(10, 3));
         assertThat(storage.restore(1).entries()).isEmpty();
-        storage.save(append(1, entries(11, 12, 4)));
+        storage.save(saveEntries(1, entries(11, 12, 4)));
         reopen();
-        assertThat(log(storage.restore(1))).isEqualTo(log(entries(11, 12, 4)));
+        assertThat(describeLog(storage.restore(1))).isEqualTo(describeLog(entries(11, 12, 4)));
     }
 
     @Test
     void tablesReadTheirOwnWritesInsideApply() {
         storage = open();
-        storage.save(append(1, entries(1, 2, 1)));
+        storage.save(saveEntries(1, entries(1, 2, 1)));
         storage.applyAtomically(() -> {
-            Tables.Table rows = storage.tables(1).table("rows");
+            GroupTables.Table rows = storage.tables(1).table("rows");
             rows.put(bytes("b"), bytes("1"));
             rows.put(bytes("a"), bytes("2"));
             rows.put(bytes("c"), bytes(""));
@@ -205,7 +206,7 @@ abstract class StorageContract {
             assertThat(rows.delete(bytes("b"))).isTrue();
             assertThat(rows.delete(bytes("x"))).isFalse();
             assertThat(scan(1, "", 10)).containsExactly("a=2", "c=");
-            storage.tables(1).applied(2, 1);
+            storage.tables(1).setLastApplied(2, 1);
         });
         assertThat(get(1, "a")).isEqualTo("2");
         assertThat(get(1, "b")).isNull();
@@ -218,29 +219,29 @@ abstract class StorageContract {
      * Covers rows in the memtable, rows in the engine, and a row in the engine whose deletion has not been flushed yet.
      */
     @Test
-    void lengthIsThatOfTheNewestValue() {
+    void valueLengthReflectsLatestWrite() {
         storage = open();
-        storage.save(append(1, entries(1, 3, 1)));
-        apply(1, 1, 1, "a", "12345");
-        apply(1, 2, 1, "b", "");
+        storage.save(saveEntries(1, entries(1, 3, 1)));
+        applyUpTo(1, 1, 1, "a", "12345");
+        applyUpTo(1, 2, 1, "b", "");
         reopen();
         storage.applyAtomically(() -> {
-            Tables.Table rows = storage.tables(1).table("rows");
-            assertThat(rows.length(bytes("a"))).isEqualTo(5);
-            assertThat(rows.length(bytes("b"))).isZero();
-            assertThat(rows.length(bytes("c"))).isEqualTo(-1);
+            GroupTables.Table rows = storage.tables(1).table("rows");
+            assertThat(rows.valueLength(bytes("a"))).isEqualTo(5);
+            assertThat(rows.valueLength(bytes("b"))).isZero();
+            assertThat(rows.valueLength(bytes("c"))).isEqualTo(-1);
             rows.put(bytes("b"), bytes("12"));
             rows.delete(bytes("a"));
-            assertThat(rows.length(bytes("b"))).isEqualTo(2);
-            assertThat(rows.length(bytes("a"))).isEqualTo(-1);
+            assertThat(rows.valueLength(bytes("b"))).isEqualTo(2);
+            assertThat(rows.valueLength(bytes("a"))).isEqualTo(-1);
         });
     }
 
     @Test
-    void scanIsInUnsignedOrderFromAKeyAndBounded() {
+    void scanUsesUnsignedOrderAndRespectsStartKeyAndLimit() {
         storage = open();
         storage.applyAtomically(() -> {
-            Tables.Table rows = storage.tables(1).table("rows");
+            GroupTables.Table rows = storage.tables(1).table("rows");
             for (int i = 255; i >= 0; i--) {
                 rows.put(new byte[] {(byte) i}, new byte[] {(byte) i});
             }
@@ -249,12 +250,12 @@ abstract class StorageContract {
         storage.tables(1).table("rows").scan(new byte[] {126}, 4, (key, value) -> seen.add(key[0] & 0xff));
         assertThat(seen).containsExactly(126, 127, 128, 129);
         seen.clear();
-        storage.tables(1).table("rows").scan(START, (key, value) -> seen.add(key[0] & 0xff) && seen.size() < 2);
+        storage.tables(1).table("rows").scan(EMPTY, (key, value) -> seen.add(key[0] & 0xff) && seen.size() < 2);
         assertThat(seen).containsExactly(0, 1);
     }
 
     @Test
-    void groupsDoNotSeeEachOther() {
+    void tablesOfDifferentGroupsAreIsolated() {
         storage = open();
         storage.applyAtomically(() -> {
             storage.tables(1).table("rows").put(bytes("a"), bytes("1"));
@@ -267,10 +268,10 @@ abstract class StorageContract {
     }
 
     @Test
-    void D1_effectsAndAppliedIndexComeBackTogether() {
+    void D1_effectsAndAppliedIndexAreRestoredTogether() {
         storage = open();
-        storage.save(append(1, entries(1, 3, 1)));
-        apply(1, 3, 1, "a", "3");
+        storage.save(saveEntries(1, entries(1, 3, 1)));
+        applyUpTo(1, 3, 1, "a", "3");
         storage.save(List.of());
         reopen();
         storage.restore(1);
@@ -279,17 +280,17 @@ abstract class StorageContract {
     }
 
     @Test
-    void tablesAreNotWrittenOutsideApply() {
+    void writingTablesOutsideApplyIsRejected() {
         storage = open();
         assertThatThrownBy(() -> storage.tables(1).table("rows").put(bytes("a"), bytes("1")))
                 .isInstanceOf(IllegalStateException.class);
-        assertThatThrownBy(() -> storage.tables(1).applied(1, 1)).isInstanceOf(IllegalStateException.class);
-        apply(1, 0, 0, "a", "2");
+        assertThatThrownBy(() -> storage.tables(1).setLastApplied(1, 1)).isInstanceOf(IllegalStateException.class);
+        applyUpTo(1, 0, 0, "a", "2");
         assertThat(get(1, "a")).isEqualTo("2");
     }
 
     @Test
-    void D8_failureInsideApplyIsFinal() {
+    void D8_failureInsideApplyIsFatal() {
         storage = open();
         assertThatThrownBy(() -> storage.applyAtomically(() -> {
                     throw new IllegalArgumentException("effects");
@@ -301,28 +302,28 @@ abstract class StorageContract {
     }
 
     @Test
-    void snapshotIsAnUnchangingViewAndReplacesTheStateOfAnother() {
+    void snapshotIsImmutableAndReplacesStateWhenInstalled() {
         storage = open();
-        storage.save(append(1, entries(1, 50, 4)));
+        storage.save(saveEntries(1, entries(1, 50, 4)));
         storage.applyAtomically(() -> {
             for (int i = 0; i < 500; i++) {
                 storage.tables(1).table("rows").put(bytes("key" + i), bytes("value" + i));
             }
             storage.tables(1).table("sessions").put(bytes("s"), bytes("7"));
-            storage.tables(1).applied(50, 4);
+            storage.tables(1).setLastApplied(50, 4);
         });
         StateMachine.SnapshotSource source = storage.tables(1).openSnapshot();
-        apply(1, 50, 4, "key1", "changed");
+        applyUpTo(1, 50, 4, "key1", "changed");
         assertThat(source.lastIncludedIndex()).isEqualTo(50);
         assertThat(source.lastIncludedTerm()).isEqualTo(4);
-        List<byte[]> chunks = chunks(source, 1000);
+        List<byte[]> chunks = readChunks(source, 1000);
         source.close();
         assertThat(chunks)
                 .hasSizeGreaterThan(8)
                 .allSatisfy(chunk -> assertThat(chunk).hasSizeLessThan(1100));
 
-        storage.save(append(2, entries(1, 60, 1)));
-        apply(2, 10, 1, "old", "gone");
+        storage.save(saveEntries(2, entries(1, 60, 1)));
+        applyUpTo(2, 10, 1, "old", "gone");
         StateMachine.SnapshotSink sink = storage.tables(2).receiveSnapshot(50, 4);
         chunks.forEach(sink::write);
         sink.write(new byte[0]);
@@ -348,48 +349,48 @@ abstract class StorageContract {
      * deleted when the snapshot is closed.
      */
     @Test
-    void S6_entriesBehindASnapshotAreKeptAsLongAsItIsOpen() {
+    void S6_entriesAfterSnapshotAreRetainedWhileItIsOpen() {
         storage = open();
-        apply(1, 10, 2, "key", "value");
+        applyUpTo(1, 10, 2, "key", "value");
         StateMachine.SnapshotSource source = storage.tables(1).openSnapshot();
         StateMachine.SnapshotSource other = storage.tables(1).openSnapshot();
         source.retainEntries(entries(11, 15, 2));
         source.retainEntries(entries(16, 20, 3));
         long bytes = 2L * entries(16, 16, 3).get(0).sizeBytes() + 1;
-        assertThat(log(source.readRetainedEntries(11, 1 << 20)))
-                .isEqualTo(log(Stream.concat(entries(11, 15, 2).stream(), entries(16, 20, 3).stream())
+        assertThat(describeLog(source.readRetainedEntries(11, 1 << 20)))
+                .isEqualTo(describeLog(Stream.concat(entries(11, 15, 2).stream(), entries(16, 20, 3).stream())
                         .toList()));
-        assertThat(log(source.readRetainedEntries(15, 0))).isEqualTo(log(entries(15, 15, 2)));
-        assertThat(log(source.readRetainedEntries(16, bytes)))
+        assertThat(describeLog(source.readRetainedEntries(15, 0))).isEqualTo(describeLog(entries(15, 15, 2)));
+        assertThat(describeLog(source.readRetainedEntries(16, bytes)))
                 .as("no more than fits")
-                .isEqualTo(log(entries(16, 17, 3)));
+                .isEqualTo(describeLog(entries(16, 17, 3)));
         assertThat(source.readRetainedEntries(21, 70)).isEmpty();
         assertThat(other.readRetainedEntries(11, 70)).isEmpty();
-        assertThat(chunks(source, 100)).as("the snapshot is as it was").hasSameSizeAs(chunks(other, 100));
+        assertThat(readChunks(source, 100)).as("the snapshot is as it was").hasSameSizeAs(readChunks(other, 100));
         other.close();
         assertThat(source.readRetainedEntries(11, 0)).hasSize(1);
         source.close();
         assertThat(source.readRetainedEntries(11, 0)).isEmpty();
-        storage.maintain(1);
-        assertThat(storage.state().tables()).noneMatch(name -> name.endsWith("/behind"));
+        storage.runMaintenance(1);
+        assertThat(storage.stateStore().tableNames()).noneMatch(name -> name.endsWith("/behind"));
         assertThat(get(1, "key")).isEqualTo("value");
     }
 
     @Test
-    void snapshotKnowsNothingOfRowsThatCameOrWentSince() {
+    void snapshotIsUnaffectedByLaterInsertsAndDeletes() {
         storage = open();
         storage.applyAtomically(() -> {
             for (int i = 10; i < 20; i++) {
                 storage.tables(1).table("rows").put(bytes("k" + i), bytes("old"));
             }
             storage.tables(1).table("other").put(bytes("gone"), bytes("1"));
-            storage.tables(1).applied(1, 1);
+            storage.tables(1).setLastApplied(1, 1);
         });
         StateMachine.SnapshotSource source = storage.tables(1).openSnapshot();
         for (int round = 0; round < 2; round++) {
             String value = "new" + round;
             storage.applyAtomically(() -> {
-                Tables.Table rows = storage.tables(1).table("rows");
+                GroupTables.Table rows = storage.tables(1).table("rows");
                 rows.delete(bytes("k10"));
                 rows.put(bytes("k1"), bytes(value));
                 rows.put(bytes("k15"), bytes(value));
@@ -401,7 +402,7 @@ abstract class StorageContract {
             });
         }
         StateMachine.SnapshotSink sink = storage.tables(2).receiveSnapshot(1, 1);
-        chunks(source, 30).forEach(sink::write);
+        readChunks(source, 30).forEach(sink::write);
         source.close();
         storage.save(List.of(new Save(2, new HardState(1, 0), new LogStart(1, 1), List.of(), sink)));
         assertThat(scan(2, "", 100)).hasSize(10).allMatch(row -> row.matches("k1.=old"));
@@ -411,31 +412,31 @@ abstract class StorageContract {
     }
 
     @Test
-    void M8_membersAreInTheLogAndInTheStateAndItsSnapshots() {
+    void M8_membershipIsStoredInLogStateAndSnapshots() {
         Members first = Members.of(List.of(1, 2, 3));
         Members next = first.withLearner(4, Long.MIN_VALUE);
         storage = open();
-        storage.save(append(1, List.of(Entry.noop(1, 1), Entry.members(2, 1, next), entry(3, 1))));
+        storage.save(saveEntries(1, List.of(Entry.noop(1, 1), Entry.members(2, 1, next), entry(3, 1))));
         assertThat(storage.loadMembers(1)).isNull();
         storage.applyAtomically(() -> {
             storage.saveMembers(1, first);
-            storage.tables(1).applied(1, 1);
+            storage.tables(1).setLastApplied(1, 1);
         });
         reopen();
         assertThat(storage.loadMembers(1)).isEqualTo(first);
-        Entry named = storage.restore(1).entries().stream()
+        Entry membersEntry = storage.restore(1).entries().stream()
                 .filter(entry -> entry.index() == 2)
                 .findFirst()
                 .orElseThrow();
-        assertThat(named.kind()).isEqualTo(Entry.Kind.MEMBERS);
-        assertThat(Members.of(named.command())).isEqualTo(next);
+        assertThat(membersEntry.kind()).isEqualTo(Entry.Kind.MEMBERS);
+        assertThat(Members.of(membersEntry.command())).isEqualTo(next);
         storage.applyAtomically(() -> {
             storage.saveMembers(1, next);
-            storage.tables(1).applied(3, 1);
+            storage.tables(1).setLastApplied(3, 1);
         });
         StateMachine.SnapshotSource source = storage.tables(1).openSnapshot();
         StateMachine.SnapshotSink sink = storage.tables(2).receiveSnapshot(3, 1);
-        chunks(source, 1000).forEach(sink::write);
+        readChunks(source, 1000).forEach(sink::write);
         source.close();
         assertThat(storage.loadMembers(2)).isNull();
         storage.save(List.of(new Save(2, new HardState(1, 0), new LogStart(3, 1), List.of(), sink)));
@@ -447,9 +448,9 @@ abstract class StorageContract {
 
     /** The replica id is stored with the hard state and is removed with it. */
     @Test
-    void M6_aReplicaThatJoinsKeepsItsNumberUntilItIsRemoved() {
+    void M6_joiningReplicaRetainsItsIdUntilRemoved() {
         storage = open();
-        storage.join(1, 77);
+        storage.joinGroup(1, 77);
         reopen();
         assertThat(storage.restore(1))
                 .isEqualTo(new RestoredState(HardState.INITIAL, LogStart.INITIAL, List.of(), false, 77, 0));
@@ -457,39 +458,39 @@ abstract class StorageContract {
         reopen();
         assertThat(storage.restore(1).hardState()).isEqualTo(new HardState(5, 2));
         assertThat(storage.restore(1).replicaId()).isEqualTo(77);
-        storage.remove(1);
+        storage.removeGroup(1);
         reopen();
         assertThat(storage.restore(1)).isEqualTo(RestoredState.EMPTY);
-        storage.join(1, 78);
+        storage.joinGroup(1, 78);
         assertThat(storage.restore(1).replicaId()).isEqualTo(78);
     }
 
     @Test
-    void factsAreThereAgainAndReplacedAsAWhole() {
+    void nodeMetadataIsOverwrittenAndSurvivesRestart() {
         storage = open();
-        assertThat(storage.facts().get("map")).isNull();
-        storage.facts().put("map", bytes("a longer one"));
-        storage.facts().put("map", bytes("2"));
-        storage.facts().put("empty", START);
+        assertThat(storage.metadata().get("map")).isNull();
+        storage.metadata().put("map", bytes("a longer one"));
+        storage.metadata().put("map", bytes("2"));
+        storage.metadata().put("empty", EMPTY);
         reopen();
-        assertThat(text(storage.facts().get("map"))).isEqualTo("2");
-        assertThat(storage.facts().get("empty")).isEmpty();
+        assertThat(text(storage.metadata().get("map"))).isEqualTo("2");
+        assertThat(storage.metadata().get("empty")).isEmpty();
     }
 
     @Test
-    void removedGroupIsGoneAndMayComeBackEmpty() {
+    void removedGroupIsDeletedAndCanBeRecreatedEmpty() {
         storage = open();
         storage.save(List.of(new Save(1, new HardState(5, 1), null, entries(1, 10, 5), null)));
-        apply(1, 10, 5, "a", "1");
-        storage.remove(1);
+        applyUpTo(1, 10, 5, "a", "1");
+        storage.removeGroup(1);
         assertThat(storage.restore(1)).isEqualTo(RestoredState.EMPTY);
         assertThat(get(1, "a")).isNull();
         storage.applyAtomically(() -> {});
         reopen();
         assertThat(storage.restore(1)).isEqualTo(RestoredState.EMPTY);
         assertThat(get(1, "a")).isNull();
-        storage.save(append(1, entries(1, 1, 1)));
+        storage.save(saveEntries(1, entries(1, 1, 1)));
         reopen();
-        assertThat(log(storage.restore(1))).isEqualTo(log(entries(1, 1, 1)));
+        assertThat(describeLog(storage.restore(1))).isEqualTo(describeLog(entries(1, 1, 1)));
     }
 }

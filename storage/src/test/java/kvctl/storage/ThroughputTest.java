@@ -20,13 +20,13 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("full")
 class ThroughputTest {
-    private static final long RUN_NS = 1_500_000_000L;
+    private static final long RUN_DURATION_NS = 1_500_000_000L;
 
     @TempDir
     Path dir;
 
     @Test
-    void entriesPerSecond() {
+    void measuresEntriesPerSecond() {
         for (int batch : new int[] {1, 64, 256}) {
             measure(batch, false);
             measure(batch, true);
@@ -39,24 +39,24 @@ class ThroughputTest {
      */
     private void measure(int batch, boolean withApply) {
         Path data = dir.resolve("data-" + batch + withApply);
-        try (Storage storage = Storage.open(data, new Identity("c", "n", 1), StorageConfig.DEFAULT)) {
+        try (Storage storage = Storage.open(data, new StorageIdentity("c", "n", 1), StorageConfig.DEFAULT)) {
             SplittableRandom random = new SplittableRandom(1);
-            Tables tables = storage.tables(1);
-            Tables.Table rows = tables.table("rows");
+            GroupTables tables = storage.tables(1);
+            GroupTables.Table rows = tables.table("rows");
             byte[] command = new byte[150];
             long index = 0;
-            long cut = 0;
-            long turns = 0;
+            long compactedIndex = 0;
+            long iterations = 0;
             long start = System.nanoTime();
-            while (System.nanoTime() - start < RUN_NS) {
+            while (System.nanoTime() - start < RUN_DURATION_NS) {
                 List<Entry> entries = new ArrayList<>(batch);
                 for (int i = 0; i < batch; i++) {
                     entries.add(Entry.command(++index, 1, command));
                 }
                 LogStart newStart = null;
-                if (withApply && index - cut > 20_000) {
-                    cut = index - 10_000;
-                    newStart = new LogStart(cut, 1);
+                if (withApply && index - compactedIndex > 20_000) {
+                    compactedIndex = index - 10_000;
+                    newStart = new LogStart(compactedIndex, 1);
                 }
                 storage.save(List.of(new Save(1, null, newStart, entries, null)));
                 if (withApply) {
@@ -68,10 +68,10 @@ class ThroughputTest {
                                     .array();
                             rows.put(key, new byte[112]);
                         }
-                        tables.applied(last, 1);
+                        tables.setLastApplied(last, 1);
                     });
                 }
-                turns++;
+                iterations++;
             }
             double seconds = (System.nanoTime() - start) / 1e9;
             assertThat(index).isPositive();
@@ -80,7 +80,7 @@ class ThroughputTest {
                     batch,
                     withApply ? " with apply" : "",
                     index / seconds,
-                    turns / seconds,
+                    iterations / seconds,
                     storage.usage().bytes() >> 20);
         }
     }

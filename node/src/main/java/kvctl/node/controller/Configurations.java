@@ -5,17 +5,17 @@ import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.ConfigurationCodec;
 import kvctl.protocol.ProtocolException;
-import kvctl.storage.Tables;
+import kvctl.storage.GroupTables;
 
 /**
  * Stores the history of configurations, indexed by number and by the id of the request that created each one.
  * Configurations are read from disk on demand, so a long history uses no memory.
  */
 final class Configurations {
-    private final Tables.Table byNumber;
-    private final Tables.Table byRequest;
+    private final GroupTables.Table byNumber;
+    private final GroupTables.Table byRequest;
 
-    Configurations(Tables tables) {
+    Configurations(GroupTables tables) {
         byNumber = tables.table("configurations");
         byRequest = tables.table("requests");
     }

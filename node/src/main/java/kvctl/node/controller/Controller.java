@@ -10,7 +10,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.raft.Entry;
 import kvctl.raft.Invariant;
 import kvctl.raft.StateMachine;
-import kvctl.storage.Tables;
+import kvctl.storage.GroupTables;
 
 /**
  * The replicated state machine of the shard controller. It maintains a sequence of numbered configurations, of which
@@ -28,11 +28,11 @@ import kvctl.storage.Tables;
  * must not modify the arrays in returned objects. Not thread-safe.
  */
 public final class Controller implements StateMachine {
-    private final Tables tables;
+    private final GroupTables tables;
     private final ShardMap first;
     private final Configuration firstConfiguration;
     private final Configurations configurations;
-    private final Tables.Table stateTable;
+    private final GroupTables.Table stateTable;
     private long lastApplied;
     private long lastAppliedTerm;
     private ControllerState state;
@@ -55,7 +55,7 @@ public final class Controller implements StateMachine {
      * @param initialGroups the groups of configuration 1, ordered by id
      * @throws IllegalArgumentException if {@code initialMap} does not have number 1 or has no controller group
      */
-    public Controller(Tables tables, ShardMap first, List<Configuration.Group> firstGroups) {
+    public Controller(GroupTables tables, ShardMap first, List<Configuration.Group> firstGroups) {
         if (first.number() != 1 || first.group(ShardMap.CONTROLLER) == null) {
             throw new IllegalArgumentException("the first map has number 1 and the controller's group");
         }
@@ -168,7 +168,7 @@ public final class Controller implements StateMachine {
             state.write(stateTable);
             map = null;
         }
-        tables.applied(lastApplied, lastAppliedTerm);
+        tables.setLastApplied(lastApplied, lastAppliedTerm);
         return replies;
     }
 

@@ -16,7 +16,7 @@ final class ControllerRows {
     }
 
     static byte[] sealed(byte[] key, BytesWriter row) {
-        return new RowChecksum().seal(key, row.toBytes());
+        return new RowChecksum().writeChecksum(key, row.toBytes());
     }
 
     /**
@@ -28,7 +28,7 @@ final class ControllerRows {
         if (row == null) {
             throw new IllegalStateException(what + " is missing in the controller's tables");
         }
-        if (!new RowChecksum().isSound(key, row)) {
+        if (!new RowChecksum().isValid(key, row)) {
             throw new IllegalStateException(what + " is damaged in the controller's tables");
         }
         return new BytesReader(row, RowChecksum.BYTES, row.length);

@@ -11,7 +11,7 @@ import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.ShardMap;
-import kvctl.storage.Tables;
+import kvctl.storage.GroupTables;
 
 /**
  * The controller's mutable state: the latest configuration, the progress of its migrations, and all other state that
@@ -47,7 +47,7 @@ final class ControllerState {
         return state;
     }
 
-    static ControllerState read(Tables.Table table, Configurations configurations) {
+    static ControllerState read(GroupTables.Table table, Configurations configurations) {
         String what = "the state";
         BytesReader row = ControllerRows.open(KEY, table.get(KEY), what);
         try {
@@ -69,7 +69,7 @@ final class ControllerState {
         }
     }
 
-    void write(Tables.Table table) {
+    void write(GroupTables.Table table) {
         BytesWriter row = ControllerRows.begin();
         row.varint(newest.number());
         row.varint(nextGroupId);

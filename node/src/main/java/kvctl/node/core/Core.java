@@ -120,10 +120,10 @@ public final class Core {
     public Core(Topology topology, int nodeId, MigrationLimits pace, Ports ports, long nowMs) {
         this.nodeId = nodeId;
         this.storage = ports.storage();
-        if (storage.facts().get(ShardMapCache.FACT) == null
-                && storage.groups().stream().anyMatch(groupId -> storage.replica(groupId) != 0)) {
+        if (storage.metadata().get(ShardMapCache.FACT) == null
+                && storage.groupIds().stream().anyMatch(groupId -> storage.replicaId(groupId) != 0)) {
             // Without the stored map, the node would delete these replicas and start them again empty (HAZARDS D11).
-            throw storage.forgot(ShardMapCache.FACT);
+            throw storage.lostFileException(ShardMapCache.FACT);
         }
         this.links = ports.links();
         Topology.Node self = topology.node(nodeId);
@@ -132,7 +132,7 @@ public final class Core {
                 : new DiskWatermarks(nodeId, ports.links());
         this.turn = new MultiRaft(nodeId, storage, this::send);
         this.groups = new ReplicaManager(topology, self, turn, storage, room, ports.random());
-        this.directory = new ShardMapCache(nodeId, topology.shardMap(), storage.facts(), ports.links(), nowMs);
+        this.directory = new ShardMapCache(nodeId, topology.shardMap(), storage.metadata(), ports.links(), nowMs);
         this.migrator = new Migrator(nodeId, pace, turn, groups, directory::map, ports.links());
         this.membership = new Membership(turn, nodeId, groups, directory::map, directory::roster, ports.links());
         this.leaders = new Leaders(self, turn, room, directory::map);
@@ -315,7 +315,7 @@ public final class Core {
                                                // need.
         }
         views.expire(nowMs);
-        storage.maintain(nowMs);
+        storage.runMaintenance(nowMs);
         if (room.of(nodeId) != DiskWatermarks.Level.ENOUGH) {
             DiskWatermarks.Level better =
                     DiskWatermarks.Level.values()[room.of(nodeId).ordinal() - 1];

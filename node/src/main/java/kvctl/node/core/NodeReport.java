@@ -64,7 +64,7 @@ final class NodeReport {
                 process.pid(),
                 process.uptimeMs(),
                 ports.storage().incarnation(),
-                process.otherBytes() + (usage.lasts() ? usage.bytes() : 0),
+                process.otherBytes() + (usage.durable() ? usage.bytes() : 0),
                 process.rssBytes(),
                 store(usage),
                 replicas,
@@ -154,12 +154,12 @@ final class NodeReport {
 
     /** Returns the word that messages use for the node's storage medium: disk or memory. */
     String place() {
-        return ports.storage().usage().place();
+        return ports.storage().usage().storageMedium();
     }
 
     private NodeStatus.Store store(DiskUsage usage) {
         return new NodeStatus.Store(
-                usage.lasts(),
+                usage.durable(),
                 usage.bytes(),
                 usage.livePercent(),
                 usage.cleanedBytes(),

@@ -84,14 +84,16 @@ final class ReplicaManager implements Migrator.Hosted {
         this.room = room;
         this.random = random;
         this.lot = topology.isOnOneMachine() ? ElectionJitter.shared(random.split()) : null;
-        boolean isEmpty = storage.groups().isEmpty() && storage.facts().get(ShardMapCache.FACT) == null;
-        if (isEmpty && storage.facts().get(FOUNDED) == null && storage.facts().get(LATE) == null) {
+        boolean isEmpty = storage.groupIds().isEmpty() && storage.metadata().get(ShardMapCache.FACT) == null;
+        if (isEmpty
+                && storage.metadata().get(FOUNDED) == null
+                && storage.metadata().get(LATE) == null) {
             // Record this before any peer can tell this node about the cluster.
-            storage.facts().put(LATE, new byte[] {1});
+            storage.metadata().put(LATE, new byte[] {1});
         }
-        byte[] founded = storage.facts().get(FOUNDED);
+        byte[] founded = storage.metadata().get(FOUNDED);
         this.foundingVersion = founded == null ? 0 : founded[0];
-        this.isFounder = founded != null || storage.facts().get(LATE) == null;
+        this.isFounder = founded != null || storage.metadata().get(LATE) == null;
     }
 
     /** Returns whether one node should lead all groups where possible. */
@@ -152,7 +154,7 @@ final class ReplicaManager implements Migrator.Hosted {
 
     /** Returns the identity of this node's replica in the group's Raft membership. */
     private Member here(int groupId) {
-        return new Member(self.id(), storage.replica(groupId));
+        return new Member(self.id(), storage.replicaId(groupId));
     }
 
     /**
@@ -160,9 +162,9 @@ final class ReplicaManager implements Migrator.Hosted {
      * is persisted before a new group is started.
      */
     private void deleteLeftovers() {
-        for (int groupId : storage.groups()) {
+        for (int groupId : storage.groupIds()) {
             if (!turn.groupIds().contains(groupId)) {
-                storage.remove(groupId);
+                storage.removeGroup(groupId);
             }
         }
     }
@@ -174,8 +176,8 @@ final class ReplicaManager implements Migrator.Hosted {
         }
         int groupId = group.groupId();
         if (!wanted.equals(here(groupId))) {
-            storage.remove(groupId);
-            storage.join(groupId, wanted.replicaId());
+            storage.removeGroup(groupId);
+            storage.joinGroup(groupId, wanted.replicaId());
         }
         int here = (int) map.groups().stream()
                 .filter(each -> each.nodeIds().contains(self.id()))
@@ -203,7 +205,7 @@ final class ReplicaManager implements Migrator.Hosted {
         turn.removeGroup(groupId);
         machines.remove(groupId);
         controller = groupId == ShardMap.CONTROLLER ? null : controller;
-        storage.remove(groupId);
+        storage.removeGroup(groupId);
     }
 
     /** Sets the current time on the replica clock, which the state machines use to advance their shard clocks. */
@@ -245,7 +247,7 @@ final class ReplicaManager implements Migrator.Hosted {
         if (isFounder || self.added() || !hasMetAll) {
             return false;
         }
-        storage.facts().put(FOUNDED, new byte[] {Hello.VERSION});
+        storage.metadata().put(FOUNDED, new byte[] {Hello.VERSION});
         isFounder = true;
         foundingVersion = Hello.VERSION;
         return true;

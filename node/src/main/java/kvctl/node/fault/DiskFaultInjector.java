@@ -24,7 +24,7 @@ final class DiskFaultInjector implements DiskFaults {
     }
 
     @Override
-    public void before(String call) throws IOException {
+    public void beforeIo(String call) throws IOException {
         for (ActiveFault rule : rules) {
             if (rule.fault() instanceof Fault.FailingDisk && SYNCS.contains(call)) {
                 rule.hit();
@@ -51,7 +51,7 @@ final class DiskFaultInjector implements DiskFaults {
         return bytes;
     }
 
-    /** Returns how long {@link #before} would delay a sync. The simulator uses this because it cannot block. */
+    /** Returns how long {@link #beforeIo} would delay a sync. The simulator uses this because it cannot block. */
     long syncMs() {
         return rules.stream()
                 .mapToLong(rule -> rule.fault() instanceof Fault.SlowDisk slow ? slow.syncMs() : 0)

@@ -3,7 +3,7 @@ package kvctl.node.kv;
 import java.util.Arrays;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.protocol.BytesWriter;
-import kvctl.storage.Tables;
+import kvctl.storage.GroupTables;
 
 /**
  * Reads a migrating shard in chunks: first its rows in key order, then the rows that were modified in the meantime, in
@@ -15,12 +15,12 @@ import kvctl.storage.Tables;
  * marked as the last one only if its replica has applied the FREEZE command and has nothing left to send.
  */
 final class ChunkSource {
-    private final Tables.Table kv;
-    private final Tables.Table sessions;
+    private final GroupTables.Table kv;
+    private final GroupTables.Table sessions;
     private final MigrationChangeLog changes;
     private final KvRows rows;
 
-    ChunkSource(Tables.Table kv, Tables.Table sessions, MigrationChangeLog changes, KvRows rows) {
+    ChunkSource(GroupTables.Table kv, GroupTables.Table sessions, MigrationChangeLog changes, KvRows rows) {
         this.kv = kv;
         this.sessions = sessions;
         this.changes = changes;

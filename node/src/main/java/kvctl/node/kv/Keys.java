@@ -8,7 +8,7 @@ import kvctl.node.kv.command.RestoreCommand;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Response;
 import kvctl.raft.Invariant;
-import kvctl.storage.Tables;
+import kvctl.storage.GroupTables;
 
 /**
  * The table of key-value rows, and the only code that modifies them. It keeps the shard's counters, the expiry index
@@ -28,8 +28,8 @@ final class Keys {
      */
     private static final int SWEEP_BYTES = 4 << 20;
 
-    private final Tables.Table kv;
-    private final Tables.Table ends;
+    private final GroupTables.Table kv;
+    private final GroupTables.Table ends;
     private final KvRows rows;
     private final MigrationChangeLog changes;
     private final RecentEvents events;
@@ -40,7 +40,7 @@ final class Keys {
      */
     long readBytes;
 
-    Keys(Tables tables, KvRows rows, MigrationChangeLog changes, RecentEvents events) {
+    Keys(GroupTables tables, KvRows rows, MigrationChangeLog changes, RecentEvents events) {
         this.kv = tables.table("kv");
         this.ends = tables.table("ends");
         this.rows = rows;
@@ -84,7 +84,7 @@ final class Keys {
             replace(shard, key, old, value, KvRows.NEVER);
         } else {
             shard.version++;
-            store(shard, key, kv.length(key), value, KvRows.NEVER);
+            store(shard, key, kv.valueLength(key), value, KvRows.NEVER);
         }
     }
 
@@ -137,7 +137,7 @@ final class Keys {
         int added = 0;
         for (Response.Row saved : restore.rows()) {
             byte[] key = Shard.rowKey(shard.id, saved.key());
-            if (shard.hasEnds() ? readToWrite(shard, key) == null : kv.length(key) < 0) {
+            if (shard.hasEnds() ? readToWrite(shard, key) == null : kv.valueLength(key) < 0) {
                 if (restore.keepsVersions()) {
                     restoreWithSavedVersion(shard, key, saved);
                 } else {

@@ -27,7 +27,7 @@ import kvctl.protocol.Response;
 import kvctl.raft.Entry;
 import kvctl.raft.Invariant;
 import kvctl.raft.StateMachine;
-import kvctl.storage.Tables;
+import kvctl.storage.GroupTables;
 
 /**
  * The replicated key-value state machine of one Raft group. It holds the keys of the shards that the group owns.
@@ -70,8 +70,8 @@ public final class KvMachine implements StateMachine {
     private static final int BATCH_READ_BYTES = 4 << 20;
 
     private final int groupId;
-    private final Tables tables;
-    private final Tables.Table kv;
+    private final GroupTables tables;
+    private final GroupTables.Table kv;
     private final KvRows rows = new KvRows();
     private final SortedSet<Integer> firstShards;
     private final ShardTable shards;
@@ -101,7 +101,7 @@ public final class KvMachine implements StateMachine {
      * @param nowMs the node's clock, the same one that the Raft replicas use
      */
     public KvMachine(
-            int groupId, Tables tables, SortedSet<Integer> firstShards, RecentEvents events, LongSupplier nowMs) {
+            int groupId, GroupTables tables, SortedSet<Integer> firstShards, RecentEvents events, LongSupplier nowMs) {
         this(groupId, tables, firstShards, events, nowMs, SESSIONS_PER_SHARD);
     }
 
@@ -112,7 +112,7 @@ public final class KvMachine implements StateMachine {
      */
     KvMachine(
             int groupId,
-            Tables tables,
+            GroupTables tables,
             SortedSet<Integer> firstShards,
             RecentEvents events,
             LongSupplier nowMs,
@@ -123,7 +123,7 @@ public final class KvMachine implements StateMachine {
         this.tables = tables;
         this.firstShards = new TreeSet<>(firstShards);
         kv = tables.table("kv");
-        Tables.Table sessionTable = tables.table("sessions");
+        GroupTables.Table sessionTable = tables.table("sessions");
         shards = new ShardTable(tables.table("shards"), rows);
         sessions = new Sessions(sessionTable, rows, sessionsPerShard);
         changes = new MigrationChangeLog(tables, rows);
@@ -224,7 +224,7 @@ public final class KvMachine implements StateMachine {
         }
         sessions.flush();
         shards.flush();
-        tables.applied(lastApplied, lastAppliedTerm);
+        tables.setLastApplied(lastApplied, lastAppliedTerm);
         return replies;
     }
 

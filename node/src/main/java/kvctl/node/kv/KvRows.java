@@ -39,7 +39,7 @@ final class KvRows {
             LONG.set(row, HEADER_BYTES, endMs);
         }
         System.arraycopy(value, 0, row, at, value.length);
-        return seal.seal(key, row);
+        return seal.writeChecksum(key, row);
     }
 
     /** Returns a copy of the value in a key-value row. */
@@ -100,7 +100,7 @@ final class KvRows {
 
     /** Completes the row started by {@link #startRow} by filling in its checksum, and returns it. */
     byte[] sealed(byte[] key) {
-        return seal.seal(key, scratch.toBytes());
+        return seal.writeChecksum(key, scratch.toBytes());
     }
 
     /**
@@ -109,7 +109,7 @@ final class KvRows {
      * @throws IllegalStateException if the row is corrupt; this stops the node, so corrupt data is never served
      */
     byte[] checked(byte[] key, byte[] row) {
-        if (!seal.isSound(key, row)) {
+        if (!seal.isValid(key, row)) {
             throw new IllegalStateException(
                     "a stored row is damaged, its key is " + HexFormat.of().formatHex(key));
         }

@@ -11,7 +11,7 @@ import kvctl.protocol.BytesReader;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Response;
 import kvctl.raft.Invariant;
-import kvctl.storage.Tables;
+import kvctl.storage.GroupTables;
 
 /**
  * Applies the log commands that migrate a shard from one group to another. Each command names the shard and the number
@@ -35,12 +35,12 @@ final class MigrationApplier {
     private static final Response OK = new Response.Ok();
 
     private final Keys keys;
-    private final Tables.Table sessionTable;
-    private final List<Tables.Table> tables;
+    private final GroupTables.Table sessionTable;
+    private final List<GroupTables.Table> tables;
     private final ShardTable shards;
     private final Sessions sessions;
 
-    MigrationApplier(Tables tables, ShardTable shards, Keys keys, Sessions sessions) {
+    MigrationApplier(GroupTables tables, ShardTable shards, Keys keys, Sessions sessions) {
         this.keys = keys;
         this.sessionTable = tables.table("sessions");
         this.tables = Stream.of("kv", "sessions", "changes", "touched", "ends")
@@ -151,7 +151,7 @@ final class MigrationApplier {
         Invariant.check(counted[0] == chunk.last(), "the last chunk brings the counts", shard.id, chunk.number());
     }
 
-    private static void put(Tables.Table table, byte[] key, byte[] row) {
+    private static void put(GroupTables.Table table, byte[] key, byte[] row) {
         if (row == null) {
             table.delete(key);
         } else {
@@ -191,7 +191,7 @@ final class MigrationApplier {
     private boolean deleteSome(Shard shard) {
         List<byte[]> found = new ArrayList<>();
         long[] bytes = {0};
-        for (Tables.Table table : tables) {
+        for (GroupTables.Table table : tables) {
             int before = found.size();
             table.scan(shard.key(), (key, row) -> {
                 if (!shard.owns(key) || found.size() == DROP_ROWS || bytes[0] >= DROP_BYTES) {

@@ -7,7 +7,7 @@ import java.util.List;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;
-import kvctl.storage.Tables;
+import kvctl.storage.GroupTables;
 
 /**
  * Records, in log order, which keys and sessions were modified in the shards that are being copied to another group.
@@ -22,8 +22,8 @@ import kvctl.storage.Tables;
 final class MigrationChangeLog {
     private static final int ROW_KEY_BYTES = 10;
 
-    private final Tables.Table table;
-    private final Tables.Table touched;
+    private final GroupTables.Table table;
+    private final GroupTables.Table touched;
     private final KvRows rows;
 
     /**
@@ -34,7 +34,7 @@ final class MigrationChangeLog {
      */
     record Change(long number, boolean isSession, byte[] rowKey) {}
 
-    MigrationChangeLog(Tables tables, KvRows rows) {
+    MigrationChangeLog(GroupTables tables, KvRows rows) {
         this.table = tables.table("changes");
         this.touched = tables.table("touched");
         this.rows = rows;

@@ -57,7 +57,7 @@ final class PageReader implements RowVisitor {
     }
 
     @Override
-    public boolean row(byte[] key, byte[] row) {
+    public boolean visitRow(byte[] key, byte[] row) {
         if (!startsWith(key, prefix)) {
             return false;
         }

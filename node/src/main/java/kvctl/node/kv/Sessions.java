@@ -8,7 +8,7 @@ import java.util.Map;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Request;
 import kvctl.raft.Invariant;
-import kvctl.storage.Tables;
+import kvctl.storage.GroupTables;
 
 /**
  * Stores the client sessions of all shards of a group: one row per session, with the recently used sessions cached in
@@ -29,14 +29,14 @@ final class Sessions {
     private static final long SECOND_MS = 1000;
     private static final long DAY_MS = 24 * 3600 * SECOND_MS;
 
-    private final Tables.Table table;
+    private final GroupTables.Table table;
     private final KvRows rows;
     private final int mostPerShard;
     private final Map<SessionId, Session> cache = new LinkedHashMap<>(64, 0.75f, true);
     private final List<Session> dirty = new ArrayList<>();
     private int results;
 
-    Sessions(Tables.Table table, KvRows rows, int mostPerShard) {
+    Sessions(GroupTables.Table table, KvRows rows, int mostPerShard) {
         this.table = table;
         this.rows = rows;
         this.mostPerShard = mostPerShard;

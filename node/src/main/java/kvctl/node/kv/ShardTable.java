@@ -7,7 +7,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import kvctl.protocol.ProtocolException;
-import kvctl.storage.Tables;
+import kvctl.storage.GroupTables;
 
 /**
  * Holds the metadata of every shard that the group owns or has owned. All of it is in memory, and the rows of modified
@@ -16,14 +16,14 @@ import kvctl.storage.Tables;
 final class ShardTable {
     private static final byte[] NOTHING = new byte[0];
 
-    private final Tables.Table table;
+    private final GroupTables.Table table;
     private final KvRows rows;
     private final SortedMap<Integer, Shard> shards = new TreeMap<>();
     private final SortedMap<Integer, Shard> withEnds = new TreeMap<>();
     private final List<Shard> dirty = new ArrayList<>();
     private boolean hasUpgradedShard;
 
-    ShardTable(Tables.Table table, KvRows rows) {
+    ShardTable(GroupTables.Table table, KvRows rows) {
         this.table = table;
         this.rows = rows;
     }

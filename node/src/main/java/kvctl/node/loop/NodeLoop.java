@@ -87,7 +87,8 @@ public final class NodeLoop {
         this.storage = storage;
         this.links = links;
         this.faults = faults;
-        this.transitions = new Transitions(core, storage.usage().place(), faults::texts, links.metrics(), diary);
+        this.transitions =
+                new Transitions(core, storage.usage().storageMedium(), faults::texts, links.metrics(), diary);
         core.show(diary);
         this.ways = new RequestTracer(core);
         this.clock = new ReplicaClock(RealClock.nowMs(), System.currentTimeMillis(), faults::clock);

@@ -143,7 +143,7 @@ final class ClusterChaos implements ChaosInjector.Target {
     /** Stops injecting faults and heals all links, disks and processes. */
     void end() {
         cluster.healLinks();
-        cluster.servers().forEach(server -> server.disk().room(Long.MAX_VALUE));
+        cluster.servers().forEach(server -> server.disk().setFreeBytes(Long.MAX_VALUE));
         freeMoves();
         chaos.stopAndHeal();
         underway.end();
@@ -353,7 +353,7 @@ final class ClusterChaos implements ChaosInjector.Target {
     private boolean mayBeForgetful(SimServer server) {
         return !server.isUp()
                 || cluster.map().groups().stream()
-                        .anyMatch(group -> server.storage().isForgetful(group.groupId()))
+                        .anyMatch(group -> server.storage().isRecovering(group.groupId()))
                 || server.core().groups().stream()
                         .anyMatch(groupId -> server.core().status(groupId).recovering());
     }
@@ -365,9 +365,9 @@ final class ClusterChaos implements ChaosInjector.Target {
         String text = "disk of %s fails at %s %d from now".formatted(name(nodeId), write ? "write" : "sync", n);
         return Fault.withoutRepair(Fault.Kind.DISK_ERROR, text, on -> {
             if (write) {
-                of(on).server(nodeId).disk().failWrite(n);
+                of(on).server(nodeId).disk().failNthWrite(n);
             } else {
-                of(on).server(nodeId).disk().failSync(n);
+                of(on).server(nodeId).disk().failNthSync(n);
             }
             return Fault.NO_REPAIR;
         });
@@ -379,8 +379,8 @@ final class ClusterChaos implements ChaosInjector.Target {
         String text = "disk of %s %s full".formatted(name(nodeId), full ? "is" : "is nearly");
         return Fault.of(Fault.Kind.FULL_DISK, text, each -> each.nextLong(FULL_MAX_US), on -> {
             MemoryDisk disk = of(on).server(nodeId).disk();
-            disk.room(full ? 0 : DiskWatermarks.LITTLE_DISK_BYTES - 1);
-            return () -> disk.room(Long.MAX_VALUE);
+            disk.setFreeBytes(full ? 0 : DiskWatermarks.LITTLE_DISK_BYTES - 1);
+            return () -> disk.setFreeBytes(Long.MAX_VALUE);
         });
     }
 

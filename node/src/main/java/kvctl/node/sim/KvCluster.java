@@ -139,7 +139,7 @@ public final class KvCluster {
                 underway.onFaultEnded(Fault.Kind.LOST_WRITES);
             }
             if (recovering.contains(server.nodeId())
-                    && server.storage().groups().stream().noneMatch(server.storage()::isForgetful)) {
+                    && server.storage().groupIds().stream().noneMatch(server.storage()::isRecovering)) {
                 recovering.remove(server.nodeId());
                 underway.recovered();
             }
@@ -493,7 +493,8 @@ public final class KvCluster {
                 .map(ShardMap.Group::groupId)
                 .sorted()
                 .toList();
-        return server.core().groups().equals(named) && server.storage().groups().equals(named);
+        return server.core().groups().equals(named)
+                && server.storage().groupIds().equals(named);
     }
 
     private boolean equal(ShardMap.Group group) {
@@ -600,7 +601,7 @@ public final class KvCluster {
             text.append("\n    n").append(server.nodeId()).append(' ').append(stateOf(server.nodeId()));
             if (server.isUp()) {
                 text.append("map ").append(server.core().map().revision());
-                text.append(" stored ").append(server.storage().groups());
+                text.append(" stored ").append(server.storage().groupIds());
             }
         }
         for (ShardMap.Group group : map.dataGroups()) {

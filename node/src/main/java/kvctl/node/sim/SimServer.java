@@ -26,11 +26,11 @@ import kvctl.protocol.ShardMap;
 import kvctl.raft.Message;
 import kvctl.sim.SimProcess;
 import kvctl.sim.Simulation;
-import kvctl.storage.Identity;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
 import kvctl.storage.StorageException;
+import kvctl.storage.StorageIdentity;
 
 /**
  * A simulated node process. It runs the real {@link Core} in an event loop like the production one, with a simulated
@@ -76,7 +76,7 @@ public final class SimServer extends SimProcess {
     private static final StorageConfig STORAGE = new StorageConfig(
             StorageConfig.DEFAULT.cacheBytes(),
             StorageConfig.DEFAULT.lockWaitMs(),
-            StorageConfig.DEFAULT.snapshotMaxMs(),
+            StorageConfig.DEFAULT.snapshotIdleTimeoutMs(),
             StorageConfig.DEFAULT.dropRowsPerCommit(),
             256 << 10);
 
@@ -168,8 +168,8 @@ public final class SimServer extends SimProcess {
         }
         obeyFullDisk();
         guarded(() -> {
-            Identity identity = new Identity(topology.cluster(), self.name(), self.id());
-            storage = Storage.inMemory(disk, identity, born, STORAGE);
+            StorageIdentity identity = new StorageIdentity(topology.cluster(), self.name(), self.id());
+            storage = Storage.openSimulated(disk, identity, born, STORAGE);
             SplittableRandom random = new SplittableRandom(dice.nextLong());
             Core.Ports ports = new Core.Ports(storage, new Links(), random, this::facts);
             core = new Core(topology, self.id(), pace, ports, nowMs());
@@ -197,7 +197,7 @@ public final class SimServer extends SimProcess {
                 // Expected: the torn write is the last thing that the process does.
             }
         }
-        crash(dice.nextInt(disk.unfinished() + 1));
+        crash(dice.nextInt(disk.pendingTaskCount() + 1));
     }
 
     /**
@@ -210,7 +210,7 @@ public final class SimServer extends SimProcess {
         crash(0);
         forgot++;
         watcher.forgot(this);
-        return disk.forget(syncedCommits);
+        return disk.crashAndLoseWrites(syncedCommits);
     }
 
     /** Kills the process and replaces its data directory with a backup (HAZARDS D20). */
@@ -273,7 +273,7 @@ public final class SimServer extends SimProcess {
         storage = null;
         saving = false;
         unsent.clear();
-        watcher.crashed(this, disk.unfinished() - finished);
+        watcher.crashed(this, disk.pendingTaskCount() - finished);
         disk.crash(finished);
         terminate("crash");
         closeConnections();
@@ -395,7 +395,7 @@ public final class SimServer extends SimProcess {
     private void save() {
         saving = false;
         if (faults.failsSyncs()) {
-            disk.failSync(1);
+            disk.failNthSync(1);
         }
         core.save();
         awaitDisk(1 + Simulation.sampleExponential(dice, diskMeanUs / 8), () -> {}, () -> guarded(this::finish));
@@ -482,7 +482,7 @@ public final class SimServer extends SimProcess {
     private void obeyFullDisk() {
         long freeBytes = faults.inForce().disk().freeBytes(Long.MAX_VALUE);
         if (isDiskFilled || freeBytes == 0) {
-            disk.room(freeBytes);
+            disk.setFreeBytes(freeBytes);
         }
         isDiskFilled = freeBytes == 0;
     }

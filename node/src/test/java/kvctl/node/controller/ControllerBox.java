@@ -16,11 +16,11 @@ import kvctl.protocol.ShardMapCodec;
 import kvctl.raft.Entry;
 import kvctl.raft.StateMachine;
 import kvctl.raft.Store;
-import kvctl.storage.Identity;
+import kvctl.storage.GroupTables;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
-import kvctl.storage.Tables;
+import kvctl.storage.StorageIdentity;
 
 /** A test fixture with one controller replica on in-memory storage, to which tests apply log entries directly. */
 public final class ControllerBox {
@@ -63,7 +63,7 @@ public final class ControllerBox {
     }
 
     private void open() {
-        storage = Storage.inMemory(disk, new Identity("cluster", "n1", 1), 1, StorageConfig.DEFAULT);
+        storage = Storage.openSimulated(disk, new StorageIdentity("cluster", "n1", 1), 1, StorageConfig.DEFAULT);
         storage.restore(ShardMap.CONTROLLER);
         controller = new Controller(storage.tables(ShardMap.CONTROLLER), first, firstGroups);
     }
@@ -170,14 +170,14 @@ public final class ControllerBox {
 
     /** Copies a row to a different key, for which its checksum is invalid. */
     void displace(String table, byte[] from, byte[] to) {
-        Tables.Table rows = storage.tables(ShardMap.CONTROLLER).table(table);
+        GroupTables.Table rows = storage.tables(ShardMap.CONTROLLER).table(table);
         byte[] row = rows.get(from);
         storage.applyAtomically(() -> rows.put(to, row));
     }
 
     /** Corrupts a row by flipping one bit. */
     void damage(String table, byte[] key) {
-        Tables.Table rows = storage.tables(ShardMap.CONTROLLER).table(table);
+        GroupTables.Table rows = storage.tables(ShardMap.CONTROLLER).table(table);
         byte[] row = rows.get(key).clone();
         row[row.length - 1] ^= 1;
         storage.applyAtomically(() -> rows.put(key, row));

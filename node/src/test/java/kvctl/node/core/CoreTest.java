@@ -8,10 +8,10 @@ import kvctl.node.control.DiskWatermarks;
 import kvctl.node.topology.Topology;
 import kvctl.raft.Message;
 import kvctl.raft.StateMachine;
-import kvctl.storage.Identity;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
+import kvctl.storage.StorageIdentity;
 import org.junit.jupiter.api.Test;
 
 /** Tests the core of one node in a three-node cluster, with event-loop iterations driven by the test. */
@@ -34,7 +34,7 @@ class CoreTest {
     }
 
     private static Storage open(MemoryDisk on) {
-        return Storage.inMemory(on, new Identity("test", "n1", 1), 1, StorageConfig.DEFAULT);
+        return Storage.openSimulated(on, new StorageIdentity("test", "n1", 1), 1, StorageConfig.DEFAULT);
     }
 
     private void pass(long ms) {
@@ -50,7 +50,7 @@ class CoreTest {
         Storage other = open(new MemoryDisk());
         other.applyAtomically(() -> {
             other.tables(1).table("kv").put(new byte[] {1}, new byte[1 << 20]);
-            other.tables(1).applied(50, 1);
+            other.tables(1).setLastApplied(50, 1);
         });
         try (StateMachine.SnapshotSource source = other.tables(1).openSnapshot()) {
             return source.read(1);
@@ -65,7 +65,7 @@ class CoreTest {
         long before = storage.usage().bytes();
         core.receive(1, 2, new Message.InstallSnapshot(100, 2, 50, 1, 1, 0, piece, false, 0, 1), nowMs);
         pass(1);
-        disk.room(DiskWatermarks.LITTLE_DISK_BYTES - 1);
+        disk.setFreeBytes(DiskWatermarks.LITTLE_DISK_BYTES - 1);
         pass(100);
         pass(5_000);
         assertThat(storage.usage().bytes()).as("there may be room again soon").isGreaterThan(before + piece.length / 2);

@@ -13,10 +13,10 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 import kvctl.protocol.Txn;
 import kvctl.raft.Message;
-import kvctl.storage.Identity;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
+import kvctl.storage.StorageIdentity;
 import org.junit.jupiter.api.Test;
 
 /** Tests that a leader writes entries that older releases cannot read only when no node needs such a release. */
@@ -25,7 +25,7 @@ class UpgradePolicyTest {
             Topology.parse("t", "cluster: test\nshards: 2\nnodes: { n1: }\ngroups: { g1: [n1] }");
 
     private final Storage storage =
-            Storage.inMemory(new MemoryDisk(), new Identity("test", "n1", 1), 1, StorageConfig.DEFAULT);
+            Storage.openSimulated(new MemoryDisk(), new StorageIdentity("test", "n1", 1), 1, StorageConfig.DEFAULT);
     private Peer peer = Peer.CURRENT;
     private Core core;
     private long nowMs;
@@ -126,7 +126,7 @@ class UpgradePolicyTest {
 
     @Test
     void aClusterFromAnOlderReleaseCanBeDowngradedUntilItsFirstTransaction() {
-        storage.facts().put("founded", new byte[] {1});
+        storage.metadata().put("founded", new byte[] {1});
         start();
         assertThat(isUpgradedAfterPut(0)).isFalse();
         assertThat(isUpgradedAfterTransaction(0)).isTrue();

@@ -12,11 +12,11 @@ import kvctl.protocol.Shards;
 import kvctl.raft.Entry;
 import kvctl.raft.StateMachine;
 import kvctl.raft.Store;
-import kvctl.storage.Identity;
+import kvctl.storage.GroupTables;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
-import kvctl.storage.Tables;
+import kvctl.storage.StorageIdentity;
 
 /**
  * A test fixture that runs one replica's {@link KvMachine} on an in-memory disk. Tests feed it log entries directly,
@@ -55,7 +55,7 @@ final class KvBox {
     }
 
     private void open() {
-        storage = Storage.inMemory(disk, new Identity("cluster", "n1", 1), 1, StorageConfig.DEFAULT);
+        storage = Storage.openSimulated(disk, new StorageIdentity("cluster", "n1", 1), 1, StorageConfig.DEFAULT);
         storage.restore(groupId);
         machine = new KvMachine(
                 groupId,
@@ -75,7 +75,7 @@ final class KvBox {
         return machine;
     }
 
-    Tables tables() {
+    GroupTables tables() {
         return storage.tables(groupId);
     }
 
@@ -126,7 +126,7 @@ final class KvBox {
         List<Object> replies = new ArrayList<>();
         storage.applyAtomically(() -> replies.addAll(machine.apply(entries)));
         if (++applied % 3 == 0) {
-            storage.maintain(0);
+            storage.runMaintenance(0);
         }
         return replies;
     }
@@ -148,7 +148,7 @@ final class KvBox {
 
     /** Runs storage maintenance, which flushes the applied state to disk. */
     void maintain() {
-        storage.maintain(0);
+        storage.runMaintenance(0);
     }
 
     /** Installs a snapshot of another replica, transferred in chunks of {@code chunkBytes}. */

@@ -20,7 +20,7 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.raft.Entry;
-import kvctl.storage.Tables;
+import kvctl.storage.GroupTables;
 import org.junit.jupiter.api.Test;
 
 /** Tests the reads, writes, versions, deduplication and durability of a single {@link KvMachine}. */
@@ -390,7 +390,7 @@ class KvMachineTest {
         for (String name : List.of("kv", "sessions", "shards")) {
             KvBox damaged = new KvBox();
             damaged.apply(put(tag(1, 1), "a", "value"));
-            Tables.Table table = damaged.tables().table(name);
+            GroupTables.Table table = damaged.tables().table(name);
             List<byte[][]> found = new ArrayList<>();
             table.scan(new byte[0], 1, (key, row) -> found.add(new byte[][] {key, row}));
             byte[] bad = found.get(0)[1].clone();
@@ -408,7 +408,7 @@ class KvMachineTest {
     @Test
     void D5_rowUnderAnotherKeyIsDamage() {
         box.apply(put(tag(1, 1), "{a}1", "value"));
-        Tables.Table table = box.tables().table("kv");
+        GroupTables.Table table = box.tables().table("kv");
         List<byte[][]> found = new ArrayList<>();
         table.scan(new byte[0], 1, (key, row) -> found.add(new byte[][] {key, row}));
         byte[] otherKey = found.get(0)[0].clone();

@@ -21,10 +21,10 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.raft.Message;
-import kvctl.storage.Identity;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
+import kvctl.storage.StorageIdentity;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.slf4j.LoggerFactory;
@@ -46,7 +46,8 @@ class NodeLoopTest {
     private void start() {
         Topology topology = Topology.parse(
                 "t", "cluster: test\nnodes: { n1: }\ngroups: { g1: [n1] }\nnode: { snapshot: { entries: 60 } }");
-        storage = Storage.inMemory(new MemoryDisk(), new Identity("test", "n1", 1), 1, StorageConfig.DEFAULT);
+        storage =
+                Storage.openSimulated(new MemoryDisk(), new StorageIdentity("test", "n1", 1), 1, StorageConfig.DEFAULT);
         Core.Ports ports = new Core.Ports(storage, new NoLinks(), new SplittableRandom(1), this::facts);
         Core core = new Core(topology, 1, ports, RealClock.nowMs() - 1_000);
         loop = new NodeLoop(

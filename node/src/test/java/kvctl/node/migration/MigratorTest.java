@@ -20,10 +20,10 @@ import kvctl.protocol.Shards;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftConfig;
-import kvctl.storage.Identity;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
+import kvctl.storage.StorageIdentity;
 import org.junit.jupiter.api.Test;
 
 /** Verifies that {@link ShardMigrator} does no work while no shard is migrating. */
@@ -35,7 +35,7 @@ class MigratorTest {
     private final ShardMap map =
             ControllerBox.first(SHARDS, List.of(new Configuration.Group(GROUP, "g1", List.of(1), 1)));
     private final Storage storage =
-            Storage.inMemory(new MemoryDisk(), new Identity("id", "n1", 1), 1, StorageConfig.DEFAULT);
+            Storage.openSimulated(new MemoryDisk(), new StorageIdentity("id", "n1", 1), 1, StorageConfig.DEFAULT);
     private final MultiRaft turn = new MultiRaft(1, storage, (group, to, message) -> {});
     private final TreeMap<Integer, KvMachine> machines = new TreeMap<>();
     private final Migrator migrator =

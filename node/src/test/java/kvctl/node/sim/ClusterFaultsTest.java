@@ -72,7 +72,7 @@ class ClusterFaultsTest {
             SimServer server = cluster.server(1 + round % 3);
             if (round % 2 == 0) {
                 server.crash();
-                assertThat(server.disk().damage(round / 4)).isTrue();
+                assertThat(server.disk().corruptWrite(round / 4)).isTrue();
             } else {
                 assertThat(server.forget(3)).isPositive();
             }
@@ -146,9 +146,9 @@ class ClusterFaultsTest {
         cluster.start(wiped);
         cluster.await(
                 "another replica",
-                () -> cluster.server(wiped).storage().groups().stream().anyMatch(groupId -> groupId == GROUP),
+                () -> cluster.server(wiped).storage().groupIds().stream().anyMatch(groupId -> groupId == GROUP),
                 LONG_MS);
-        assertThat(cluster.server(wiped).storage().replica(GROUP))
+        assertThat(cluster.server(wiped).storage().replicaId(GROUP))
                 .as("its number")
                 .isNotZero();
         end(cluster, load);
@@ -176,7 +176,7 @@ class ClusterFaultsTest {
         assertThat(cluster.until(() -> cluster.leader(GROUP) != 0, 5_000))
                 .as("a leader beside the node that has everything; %s", cluster)
                 .isFalse();
-        assertThat(cluster.server(left).storage().groups()).contains(GROUP);
+        assertThat(cluster.server(left).storage().groupIds()).contains(GROUP);
     }
 
     /**

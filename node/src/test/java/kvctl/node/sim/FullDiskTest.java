@@ -38,7 +38,7 @@ class FullDiskTest {
     private final KvClient client = cluster.client().kv();
 
     private void room(long bytes, int... nodeIds) {
-        IntStream.of(nodeIds).forEach(id -> cluster.server(id).disk().room(bytes));
+        IntStream.of(nodeIds).forEach(id -> cluster.server(id).disk().setFreeBytes(bytes));
         // Nodes check their free disk space once per event-loop iteration and then report it to their peers.
         cluster.runFor(100);
     }

@@ -72,7 +72,7 @@ class MembersChangeTest {
             assertThat(voters(cluster, group)).as(group).containsExactly(3, 4, 5);
         }
         assertThat(cluster.server(1).core().groups()).isEmpty();
-        assertThat(cluster.server(1).storage().groups()).isEmpty();
+        assertThat(cluster.server(1).storage().groupIds()).isEmpty();
     }
 
     /** Wipes nodes while their groups are already changing membership, and wipes the same node twice. */
@@ -89,8 +89,8 @@ class MembersChangeTest {
             cluster.start(lost);
             cluster.await(
                     "node with another disk",
-                    () -> cluster.server(lost).storage().groups().stream()
-                            .anyMatch(groupId -> cluster.server(lost).storage().replica(groupId) != 0),
+                    () -> cluster.server(lost).storage().groupIds().stream()
+                            .anyMatch(groupId -> cluster.server(lost).storage().replicaId(groupId) != 0),
                     LONG_MS);
             cluster.awaitMembers(LONG_MS);
         }
@@ -120,7 +120,7 @@ class MembersChangeTest {
         cluster.runFor(1_000);
         assertThat(cluster.server(5).core().groups()).isEmpty();
         cluster.healLinks();
-        cluster.await("another replica", () -> cluster.server(5).storage().replica(1) != 0, LONG_MS);
+        cluster.await("another replica", () -> cluster.server(5).storage().replicaId(1) != 0, LONG_MS);
         cluster.awaitMembers(LONG_MS);
     }
 
@@ -137,7 +137,7 @@ class MembersChangeTest {
         cluster.server(1).wipe();
         cluster.start(1);
         KvClient client = cluster.client().kv();
-        cluster.await("replica", () -> cluster.server(1).storage().replica(ShardMap.CONTROLLER) != 0, LONG_MS);
+        cluster.await("replica", () -> cluster.server(1).storage().replicaId(ShardMap.CONTROLLER) != 0, LONG_MS);
         cluster.awaitMembers(LONG_MS);
         for (int tries = 0; cluster.leader(ShardMap.CONTROLLER) != 1 && tries < 100; tries++) {
             client.transferAsync(ShardMap.CONTROLLER, 1);
@@ -150,7 +150,7 @@ class MembersChangeTest {
                 .isTrue();
         cluster.await(
                 "replica on another disk",
-                () -> cluster.server(4).storage().replica(cluster.groupId("g1")) != 0,
+                () -> cluster.server(4).storage().replicaId(cluster.groupId("g1")) != 0,
                 LONG_MS);
         cluster.awaitMembers(LONG_MS);
     }

@@ -120,14 +120,14 @@ public final class SpillingEnvironment extends EnvironmentImpl {
         @Override
         public boolean put(Transaction txn, ByteIterable key, ByteIterable value) {
             boolean changed = super.put(txn, key, value);
-            afterRow(txn);
+            spillIfNeeded(txn);
             return changed;
         }
 
         @Override
         public boolean delete(Transaction txn, ByteIterable key) {
             boolean changed = super.delete(txn, key);
-            afterRow(txn);
+            spillIfNeeded(txn);
             return changed;
         }
 
@@ -135,7 +135,7 @@ public final class SpillingEnvironment extends EnvironmentImpl {
          * Counts one modified row and spills at the threshold. A flush writes rows in key order, so a spill costs only
          * one more copy of the path to the current row.
          */
-        private void afterRow(Transaction txn) {
+        private void spillIfNeeded(Transaction txn) {
             if (recordChanges(this, 1)) {
                 spill((ReadWriteTransaction) txn);
             }

@@ -15,26 +15,26 @@ import kvctl.raft.Store.LogStart;
  * entries, and the segments that contain them. The indexed log starts after entries that are durable in the state
  * machine tables, which can be earlier or later than the start of Raft's own in-memory log.
  */
-final class GroupLog {
+final class GroupLogIndex {
     /**
      * The replay buffer is trimmed to this size by dropping applied entries. The applied entries that fit are retained
      * for followers that lag slightly.
      */
-    private static final long KEPT_BYTES = 4 << 20;
+    private static final long MAX_RETAINED_BYTES = 4 << 20;
 
     /** A run of consecutive log entries that have the same term and are in the same segment. */
-    private record Run(long term, long segment) {}
+    private record EntryRun(long term, long segment) {}
 
     /** The runs of log entries, keyed by the index of their first entry. */
-    private final TreeMap<Long, Run> runs = new TreeMap<>();
+    private final TreeMap<Long, EntryRun> runs = new TreeMap<>();
 
     private LogStart start = LogStart.INITIAL;
     private long lastIndex;
 
     /** The entries replayed from the write-ahead log, buffered until they are handed to Raft. Null afterwards. */
-    private Deque<Entry> entries;
+    private Deque<Entry> replayedEntries;
 
-    private long bytes;
+    private long replayedBytes;
 
     LogStart start() {
         return start;
@@ -48,7 +48,7 @@ final class GroupLog {
      * Returns the term of the entry at {@code index}, or -1 if the index is neither in the log nor directly before its
      * first entry.
      */
-    long term(long index) {
+    long termAt(long index) {
         if (index == start.index()) {
             return start.term();
         }
@@ -58,38 +58,38 @@ final class GroupLog {
     }
 
     /** Returns true if an entry with the given index and term is in the log or directly precedes its first entry. */
-    boolean holds(LogStart at) {
-        return at.index() >= start.index() && term(at.index()) == at.term();
+    boolean containsEntry(LogStart position) {
+        return position.index() >= start.index() && termAt(position.index()) == position.term();
     }
 
     /**
      * Returns true if the log cannot continue after the given entry, because it has a different term at that index or
      * ends earlier.
      */
-    boolean conflicts(LogStart at) {
-        return at.index() >= start.index() && !holds(at);
+    boolean conflictsWith(LogStart position) {
+        return position.index() >= start.index() && !containsEntry(position);
     }
 
     /** Discards all entries and makes the log start after {@code newStart}. */
-    void restart(LogStart newStart) {
+    void resetTo(LogStart newStart) {
         runs.clear();
         start = newStart;
         lastIndex = newStart.index();
-        entries = null;
-        bytes = 0;
+        replayedEntries = null;
+        replayedBytes = 0;
     }
 
     /**
      * Drops the entries up to {@code applied} from the index, now that they are durable in the state machine tables.
      */
-    void startAfter(long applied) {
-        if (entries == null && applied > start.index() && applied <= lastIndex) {
+    void trimApplied(long applied) {
+        if (replayedEntries == null && applied > start.index() && applied <= lastIndex) {
             dropUpTo(applied);
         }
     }
 
     private void dropUpTo(long index) {
-        start = new LogStart(index, term(index));
+        start = new LogStart(index, termAt(index));
         if (index == lastIndex) {
             runs.clear();
         } else {
@@ -104,8 +104,8 @@ final class GroupLog {
         if (index <= lastIndex) {
             runs.tailMap(index, true).clear();
         }
-        Map.Entry<Long, Run> last = runs.lastEntry();
-        Run run = new Run(entry.term(), segment);
+        Map.Entry<Long, EntryRun> last = runs.lastEntry();
+        EntryRun run = new EntryRun(entry.term(), segment);
         if (last == null || !last.getValue().equals(run)) {
             runs.put(index, run);
         }
@@ -116,9 +116,9 @@ final class GroupLog {
      * Appends entries to the write-ahead log a second time, so that the old segments that contain them can be released.
      * The entries must extend to the end of the group's log.
      */
-    void carryOn(int groupId, Collection<Entry> again, Journal journal) {
-        for (Entry entry : again) {
-            append(entry, journal.entry(groupId, term(entry.index() - 1), entry));
+    void rewriteEntries(int groupId, Collection<Entry> toRewrite, WriteAheadLog wal) {
+        for (Entry entry : toRewrite) {
+            append(entry, wal.appendEntry(groupId, termAt(entry.index() - 1), entry));
         }
     }
 
@@ -126,9 +126,9 @@ final class GroupLog {
      * Returns the segment of the first entry that is not yet durable in the state machine tables, or
      * {@code defaultSegment} if there is no such entry.
      */
-    long firstSegment(long none) {
+    long firstNeededSegment(long defaultSegment) {
         return lastIndex == start.index()
-                ? none
+                ? defaultSegment
                 : runs.floorEntry(start.index() + 1).getValue().segment();
     }
 
@@ -140,40 +140,40 @@ final class GroupLog {
      *
      * @param applied the last index that the state machine has applied
      */
-    void read(long prevLogTerm, Entry entry, long segment, long applied) {
-        if (holds(new LogStart(entry.index(), entry.term()))) {
+    void replayEntry(long prevLogTerm, Entry entry, long segment, long applied) {
+        if (containsEntry(new LogStart(entry.index(), entry.term()))) {
             return; // This entry is a rewritten duplicate, as are the entries that follow it.
         }
-        LogStart before = new LogStart(entry.index() - 1, prevLogTerm);
-        if (!holds(before)) {
-            restart(before);
+        LogStart previous = new LogStart(entry.index() - 1, prevLogTerm);
+        if (!containsEntry(previous)) {
+            resetTo(previous);
         }
-        entries = entries == null ? new ArrayDeque<>() : entries;
-        while (!entries.isEmpty() && entries.peekLast().index() >= entry.index()) {
-            bytes -= entries.pollLast().sizeBytes();
+        replayedEntries = replayedEntries == null ? new ArrayDeque<>() : replayedEntries;
+        while (!replayedEntries.isEmpty() && replayedEntries.peekLast().index() >= entry.index()) {
+            replayedBytes -= replayedEntries.pollLast().sizeBytes();
         }
         append(entry, segment);
-        entries.addLast(entry);
-        bytes += entry.sizeBytes();
-        while (bytes > KEPT_BYTES && entries.peekFirst().index() < applied) {
-            Entry first = entries.pollFirst();
-            bytes -= first.sizeBytes();
+        replayedEntries.addLast(entry);
+        replayedBytes += entry.sizeBytes();
+        while (replayedBytes > MAX_RETAINED_BYTES && replayedEntries.peekFirst().index() < applied) {
+            Entry first = replayedEntries.pollFirst();
+            replayedBytes -= first.sizeBytes();
             dropUpTo(first.index());
         }
     }
 
     /** Returns the replayed entries that have not been handed to Raft yet. */
-    Collection<Entry> entries() {
-        return entries == null ? List.of() : List.copyOf(entries);
+    Collection<Entry> replayedEntries() {
+        return replayedEntries == null ? List.of() : List.copyOf(replayedEntries);
     }
 
     /**
      * Returns the replayed entries and clears the buffer, because Raft owns them from now on. Returns null if they were
      * already taken.
      */
-    List<Entry> takeEntries() {
-        List<Entry> taken = entries == null ? null : List.copyOf(entries);
-        entries = null;
+    List<Entry> takeReplayedEntries() {
+        List<Entry> taken = replayedEntries == null ? null : List.copyOf(replayedEntries);
+        replayedEntries = null;
         return lastIndex == start.index() ? List.of() : taken;
     }
 }

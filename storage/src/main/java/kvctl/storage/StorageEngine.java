@@ -7,28 +7,28 @@ import java.util.List;
  * while another may write concurrently. An exception from any method leaves the engine unusable, and the caller never
  * retries (HAZARDS D8). Neither the engine nor the caller may modify an array after passing or receiving it.
  */
-interface Engine extends AutoCloseable {
+interface StorageEngine extends AutoCloseable {
     /** Returns the value of the key, or null if the row does not exist. */
     byte[] get(String table, byte[] key);
 
     /** Returns the length of the key's value in bytes without reading the value, or -1 if the row does not exist. */
-    int length(String table, byte[] key);
+    int valueLength(String table, byte[] key);
 
     /** Visits the table's rows in key order, starting at {@code from} (inclusive). */
     void scan(String table, byte[] from, RowVisitor visitor);
 
     /** Returns the sorted names of all tables. */
-    List<String> tables();
+    List<String> tableNames();
 
     /**
      * Makes all completed writes visible to the reading thread. Later writes may stay invisible until the next call.
      */
-    void refresh();
+    void refreshReadView();
 
     /**
      * Opens an immutable view of the data written so far, restricted to tables whose names start with {@code prefix}.
      */
-    View view(String prefix);
+    ReadView openView(String prefix);
 
     /**
      * Writes a memtable atomically. The write is not durable until {@link #sync}. If a write survives a crash, so do
@@ -40,10 +40,10 @@ interface Engine extends AutoCloseable {
     void sync();
 
     /** Lets the engine reclaim unused disk space. The writing thread calls this about once per second. */
-    void maintain();
+    void runMaintenance();
 
     /** Disables all further writes, on every thread, after a fatal storage failure (HAZARDS D8). */
-    void abandon();
+    void disableWrites();
 
     DiskUsage usage();
 
@@ -54,9 +54,9 @@ interface Engine extends AutoCloseable {
     void close();
 
     /** A read-only view of the tables as they were when the view was opened. */
-    interface View extends AutoCloseable {
+    interface ReadView extends AutoCloseable {
         /** Returns the sorted names of the tables in this view. */
-        List<String> tables();
+        List<String> tableNames();
 
         void scan(String table, byte[] from, RowVisitor visitor);
 

@@ -1,8 +1,8 @@
 package kvctl.storage;
 
 import static kvctl.storage.StorageContract.bytes;
+import static kvctl.storage.StorageContract.describeLog;
 import static kvctl.storage.StorageContract.entries;
-import static kvctl.storage.StorageContract.log;
 import static kvctl.storage.StorageContract.text;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -28,12 +28,12 @@ import org.junit.jupiter.params.provider.ValueSource;
  * which was killed after the cleaner had deleted the first files. {@code mark.stale}, next to the data directory, is
  * the durability mark of the first save, which a power failure could leave behind.
  */
-class OlderFormatTest extends DiskFixture {
+class Format2UpgradeTest extends DiskFixture {
     private static final int ROWS = 1_000;
     private static final int LAST = 104;
 
     private void unpack(String name) throws IOException {
-        try (InputStream in = OlderFormatTest.class.getResourceAsStream("/format2/" + name);
+        try (InputStream in = Format2UpgradeTest.class.getResourceAsStream("/format2/" + name);
                 ZipInputStream zip = new ZipInputStream(in)) {
             for (ZipEntry each = zip.getNextEntry(); each != null; each = zip.getNextEntry()) {
                 Path to = temp.resolve(each.getName());
@@ -47,12 +47,12 @@ class OlderFormatTest extends DiskFixture {
         }
     }
 
-    private void assertWhole(Path at) {
-        Storage storage = open(at);
+    private void assertDataIsIntact(Path dataDir) {
+        Storage storage = open(dataDir);
         RestoredState first = storage.restore(1);
         assertThat(first.recovering()).isFalse();
         assertThat(first.logStart()).isEqualTo(new LogStart(LAST - 1, 1));
-        assertThat(log(first)).isEqualTo(log(entries(LAST, LAST, 1)));
+        assertThat(describeLog(first)).isEqualTo(describeLog(entries(LAST, LAST, 1)));
         assertThat(storage.tables(1).lastApplied()).isEqualTo(LAST - 1);
         int[] rows = {0};
         storage.tables(1).table("rows").scan(bytes("key"), (key, value) -> {
@@ -62,55 +62,55 @@ class OlderFormatTest extends DiskFixture {
         assertThat(rows[0]).isEqualTo(ROWS);
         RestoredState second = storage.restore(2);
         assertThat(second.hardState()).isEqualTo(new HardState(7, 3));
-        assertThat(log(second)).isEqualTo(log(entries(1, 3, 7)));
+        assertThat(describeLog(second)).isEqualTo(describeLog(entries(1, 3, 7)));
         assertThat(text(storage.tables(2).table("rows").get(bytes("city")))).isEqualTo("Delhi");
         storage.close();
     }
 
     @Test
-    void opensWholeAndGoesOn() throws IOException {
+    void upgradePreservesAllDataAcrossRestarts() throws IOException {
         unpack("cleaned.zip");
-        assertWhole(dir);
-        assertWhole(dir);
+        assertDataIsIntact(dir);
+        assertDataIsIntact(dir);
     }
 
     @Test
-    void D10_aMarkFromBeforeTheFirstFilesWereCleanedAwayLosesNothing() throws IOException {
+    void D10_staleDurableMarkCausesNoDataLoss() throws IOException {
         unpack("cleaned.zip");
         Files.move(temp.resolve("mark.stale"), dir.resolve("mark"), StandardCopyOption.REPLACE_EXISTING);
-        assertWhole(dir);
+        assertDataIsIntact(dir);
     }
 
     @Test
-    void D10_aMissingMarkLosesNothing() throws IOException {
+    void D10_missingDurableMarkCausesNoDataLoss() throws IOException {
         unpack("cleaned.zip");
         Files.delete(dir.resolve("mark"));
-        assertWhole(dir);
+        assertDataIsIntact(dir);
     }
 
     @Test
-    void D10_aTornMarkLosesNothing() throws IOException {
+    void D10_tornDurableMarkCausesNoDataLoss() throws IOException {
         unpack("cleaned.zip");
-        flip(dir.resolve("mark"), 3);
-        assertWhole(dir);
+        flipBit(dir.resolve("mark"), 3);
+        assertDataIsIntact(dir);
     }
 
     /** A power failure can leave only zeros in a file that was created but never synced. */
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 2, 9, 4_096, 70_000})
-    void D10_aNewestFileWithoutContentIsDropped(int length) throws IOException {
+    void D10_zeroFilledLastFileIsDropped(int length) throws IOException {
         unpack("cleaned.zip");
-        Path last = lastFile(dir);
-        long next = LogUtil.getAddress(last.getFileName().toString()) + XodusFiles.FILE_BYTES;
-        fill(last);
+        Path last = lastXodusFile(dir);
+        long next = LogUtil.getAddress(last.getFileName().toString()) + XodusLogFiles.FILE_BYTES;
+        padToFullSize(last);
         Path newest = last.resolveSibling(LogUtil.getLogFilename(next));
         Files.write(newest, new byte[length]);
-        assertWhole(dir);
+        assertDataIsIntact(dir);
     }
 
     /** Pads a log file to its full size with Xodus null records, as Xodus does before it starts the next file. */
-    private static void fill(Path file) throws IOException {
-        byte[] padding = new byte[(int) (XodusFiles.FILE_BYTES - Files.size(file))];
+    private static void padToFullSize(Path file) throws IOException {
+        byte[] padding = new byte[(int) (XodusLogFiles.FILE_BYTES - Files.size(file))];
         Arrays.fill(padding, (byte) 0x80);
         Files.write(file, padding, StandardOpenOption.APPEND);
     }

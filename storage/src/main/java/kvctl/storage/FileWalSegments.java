@@ -14,19 +14,19 @@ import java.util.stream.Stream;
  * makes the data durable without waiting for metadata such as timestamps. Thread interrupts do not affect these writes
  * (HAZARDS D3).
  */
-final class FileSegments implements Segments {
+final class FileWalSegments implements WalSegments {
     /** The file name suffix of a segment file that is still being allocated. */
-    private static final String NEW = ".new";
+    private static final String TEMP_SUFFIX = ".new";
 
     private final Path dir;
 
-    private final int bytes;
+    private final int segmentBytes;
     private final DiskFaults faults;
     private final List<RandomAccessFile> files = new CopyOnWriteArrayList<>();
 
-    FileSegments(Path dir, int bytes, DiskFaults faults) throws IOException {
+    FileWalSegments(Path dir, int segmentBytes, DiskFaults faults) throws IOException {
         this.dir = dir;
-        this.bytes = bytes;
+        this.segmentBytes = segmentBytes;
         this.faults = faults;
         try (Stream<Path> all = Files.list(dir)) {
             int last = all.map(path -> path.getFileName().toString())
@@ -35,7 +35,7 @@ final class FileSegments implements Segments {
                     .max()
                     .orElse(-1);
             while (files.size() <= last) {
-                open();
+                openNextFile();
             }
         }
     }
@@ -48,33 +48,33 @@ final class FileSegments implements Segments {
      * Opens the segment file with the next number. A missing file is created empty, and a truncated file is extended to
      * full size with its remaining content intact.
      */
-    private void open() throws IOException {
+    private void openNextFile() throws IOException {
         Path path = path(files.size());
         if (!Files.exists(path)) {
-            allocate(path);
+            preallocate(path);
         }
         RandomAccessFile file = new RandomAccessFile(path.toFile(), "rwd");
-        if (file.length() < bytes) {
-            file.setLength(bytes);
+        if (file.length() < segmentBytes) {
+            file.setLength(segmentBytes);
         }
         files.add(file);
     }
 
-    private void allocate(Path path) throws IOException {
-        Path half = dir.resolve(path.getFileName() + NEW);
-        try (RandomAccessFile file = new RandomAccessFile(half.toFile(), "rw")) {
+    private void preallocate(Path path) throws IOException {
+        Path tempPath = dir.resolve(path.getFileName() + TEMP_SUFFIX);
+        try (RandomAccessFile file = new RandomAccessFile(tempPath.toFile(), "rw")) {
             file.setLength(0);
             byte[] zeros = new byte[1 << 20];
-            for (int left = bytes; left > 0; left -= zeros.length) {
-                file.write(zeros, 0, Math.min(left, zeros.length));
+            for (int remaining = segmentBytes; remaining > 0; remaining -= zeros.length) {
+                file.write(zeros, 0, Math.min(remaining, zeros.length));
             }
-            faults.around("allocateJournal", () -> file.getFD().sync());
+            faults.interceptIo("allocateJournal", () -> file.getFD().sync());
         } catch (IOException e) {
-            Files.deleteIfExists(half); // A partial file would use up the little space that is left.
+            Files.deleteIfExists(tempPath); // A partial file would use up the little space that is left.
             throw e;
         }
-        Files.move(half, path, StandardCopyOption.ATOMIC_MOVE);
-        DataDirectory.sync(dir);
+        Files.move(tempPath, path, StandardCopyOption.ATOMIC_MOVE);
+        DataDirectory.syncDirectory(dir);
     }
 
     @Override
@@ -83,12 +83,12 @@ final class FileSegments implements Segments {
     }
 
     @Override
-    public int bytes() {
-        return bytes;
+    public int segmentBytes() {
+        return segmentBytes;
     }
 
     @Override
-    public int count() {
+    public int fileCount() {
         return files.size();
     }
 
@@ -106,8 +106,8 @@ final class FileSegments implements Segments {
     @Override
     public void write(int file, int offset, byte[] batch, int length) {
         try {
-            faults.before("writeJournal");
-            faults.around("syncJournal", () -> {
+            faults.beforeIo("writeJournal");
+            faults.interceptIo("syncJournal", () -> {
                 files.get(file).seek(offset);
                 files.get(file).write(batch, 0, length);
             });
@@ -117,14 +117,14 @@ final class FileSegments implements Segments {
     }
 
     @Override
-    public boolean hasRoom() {
-        return dir.toFile().getUsableSpace() > 16L * bytes;
+    public boolean hasAmpleDiskSpace() {
+        return dir.toFile().getUsableSpace() > 16L * segmentBytes;
     }
 
     @Override
-    public synchronized int add() {
+    public synchronized int addFile() {
         try {
-            open();
+            openNextFile();
             return files.size() - 1;
         } catch (IOException e) {
             throw new StorageException("can't make " + path(files.size()) + ": " + e.getMessage(), e);
@@ -132,7 +132,7 @@ final class FileSegments implements Segments {
     }
 
     @Override
-    public void drop() {
+    public void deleteLastFile() {
         try {
             files.remove(files.size() - 1).close();
             Files.delete(path(files.size()));
@@ -142,7 +142,7 @@ final class FileSegments implements Segments {
     }
 
     @Override
-    public void clear() {
+    public void deleteAllFiles() {
         close();
         try {
             for (int number = files.size() - 1; number >= 0; number--) {
@@ -150,7 +150,7 @@ final class FileSegments implements Segments {
                 Files.delete(path(number));
             }
             files.clear();
-            DataDirectory.sync(dir);
+            DataDirectory.syncDirectory(dir);
         } catch (IOException e) {
             throw new StorageException("can't empty " + dir + ": " + e.getMessage(), e);
         }

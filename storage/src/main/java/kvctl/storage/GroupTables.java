@@ -10,12 +10,12 @@ import kvctl.raft.StateMachine;
  * the last commit and writes are not allowed. Only the storage's owning thread may use this class, and neither side may
  * modify an array after passing or receiving it.
  */
-public final class Tables {
+public final class GroupTables {
     private final Storage storage;
-    private final Group group;
+    private final StoredGroup group;
     private final Map<String, Table> tables = new HashMap<>();
 
-    Tables(Storage storage, Group group) {
+    GroupTables(Storage storage, StoredGroup group) {
         this.storage = storage;
         this.group = group;
     }
@@ -48,8 +48,8 @@ public final class Tables {
     /**
      * Records that all entries up to this one have been applied, in the same transaction as their effects (HAZARDS D1).
      */
-    public void applied(long index, long term) {
-        storage.writing(group);
+    public void setLastApplied(long index, long term) {
+        storage.beforeTableWrite(group);
         storage.saveApplied(group, index, term);
     }
 
@@ -78,25 +78,25 @@ public final class Tables {
     public final class Table {
         private final String name;
         private long generation = -1;
-        private String full;
+        private String qualifiedName;
 
         private Table(String name) {
             this.name = name;
         }
 
-        private String full() {
-            storage.check();
+        private String resolveQualifiedName() {
+            storage.checkNotFailed();
             if (generation != group.stateGeneration) {
                 generation = group.stateGeneration;
-                full = group.tablePrefix(generation) + name;
+                qualifiedName = group.tablePrefix(generation) + name;
             }
-            return full;
+            return qualifiedName;
         }
 
         /** Returns the value of the key, or null if the row does not exist. */
         public byte[] get(byte[] key) {
             try {
-                return storage.state().get(full(), key);
+                return storage.stateStore().get(resolveQualifiedName(), key);
             } catch (RuntimeException e) {
                 throw storage.fail(e);
             }
@@ -105,9 +105,9 @@ public final class Tables {
         /**
          * Returns the length of the key's value in bytes without reading the value, or -1 if the row does not exist.
          */
-        public int length(byte[] key) {
+        public int valueLength(byte[] key) {
             try {
-                return storage.state().length(full(), key);
+                return storage.stateStore().valueLength(resolveQualifiedName(), key);
             } catch (RuntimeException e) {
                 throw storage.fail(e);
             }
@@ -119,9 +119,9 @@ public final class Tables {
          * @throws IllegalStateException if called outside {@link Storage#applyAtomically}
          */
         public void put(byte[] key, byte[] value) {
-            storage.writing(group);
+            storage.beforeTableWrite(group);
             try {
-                storage.state().put(full(), key, value);
+                storage.stateStore().put(resolveQualifiedName(), key, value);
             } catch (RuntimeException e) {
                 throw storage.fail(e);
             }
@@ -134,9 +134,9 @@ public final class Tables {
          * @throws IllegalStateException if called outside {@link Storage#applyAtomically}
          */
         public boolean delete(byte[] key) {
-            storage.writing(group);
+            storage.beforeTableWrite(group);
             try {
-                return storage.state().delete(full(), key);
+                return storage.stateStore().delete(resolveQualifiedName(), key);
             } catch (RuntimeException e) {
                 throw storage.fail(e);
             }
@@ -148,7 +148,7 @@ public final class Tables {
          */
         public void scan(byte[] from, RowVisitor visitor) {
             try {
-                storage.state().scan(full(), from, visitor);
+                storage.stateStore().scan(resolveQualifiedName(), from, visitor);
             } catch (RuntimeException e) {
                 throw storage.fail(e);
             }
@@ -162,8 +162,8 @@ public final class Tables {
             if (limit <= 0) {
                 return;
             }
-            int[] left = {limit};
-            scan(from, (key, value) -> visitor.row(key, value) && --left[0] > 0);
+            int[] remaining = {limit};
+            scan(from, (key, value) -> visitor.visitRow(key, value) && --remaining[0] > 0);
         }
     }
 }

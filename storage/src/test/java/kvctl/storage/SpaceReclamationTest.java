@@ -1,6 +1,6 @@
 package kvctl.storage;
 
-import static kvctl.storage.StorageContract.DELHI;
+import static kvctl.storage.StorageContract.DELHI_IDENTITY;
 import static kvctl.storage.StorageContract.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -9,7 +9,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
 /** Tests that the space of deleted rows is reclaimed when disk space is low (HAZARDS D12, D16). */
-class CleaningTest extends DiskFixture {
+class SpaceReclamationTest extends DiskFixture {
     private static final int ROWS = 12_000;
     private static final int ROW_BYTES = 4_000;
     private static final long DISK_BYTES = 100 << 20;
@@ -17,13 +17,13 @@ class CleaningTest extends DiskFixture {
     private Storage storage;
 
     private long usedBytes() {
-        return XodusFiles.addresses(dir.resolve("env")).size() * (long) XodusFiles.FILE_BYTES;
+        return XodusLogFiles.listFileAddresses(dir.resolve("env")).size() * (long) XodusLogFiles.FILE_BYTES;
     }
 
-    private void start() {
-        storage = Storage.open(dir, DELHI, CONFIG, new DiskFaults() {
+    private void openStorage() {
+        storage = Storage.open(dir, DELHI_IDENTITY, CONFIG, new DiskFaults() {
             @Override
-            public void before(String call) {}
+            public void beforeIo(String call) {}
 
             @Override
             public long freeBytes(long bytes) {
@@ -33,11 +33,11 @@ class CleaningTest extends DiskFixture {
         opened.add(storage);
     }
 
-    private void write(int from, int to, boolean delete) {
+    private void putOrDeleteRows(int from, int to, boolean delete) {
         for (int first = from; first < to; first += 100) {
             int batch = first;
             storage.applyAtomically(() -> {
-                Tables.Table rows = storage.tables(1).table("rows");
+                GroupTables.Table rows = storage.tables(1).table("rows");
                 for (int i = batch; i < batch + 100; i++) {
                     if (delete) {
                         rows.delete(bytes("key" + i));
@@ -50,50 +50,50 @@ class CleaningTest extends DiskFixture {
         flush(storage);
     }
 
-    private void awaitLessThan(long bytes) {
+    private void awaitUsedBytesBelow(long bytes) {
         await().atMost(Duration.ofSeconds(120))
                 .pollInterval(Duration.ofMillis(200))
                 .until(() -> {
-                    storage.maintain(0);
+                    storage.runMaintenance(0);
                     return usedBytes() < bytes;
                 });
     }
 
     @Test
-    void D12_aThirdOfTheDataDeletedGivesItsRoomBackWhileNothingElseIsWritten() {
-        start();
-        write(0, ROWS, false);
-        long full = usedBytes();
-        assertThat(full).isGreaterThan((long) ROWS * ROW_BYTES);
-        write(0, ROWS / 3, true);
+    void D12_spaceOfDeletedRowsIsReclaimedWithoutFurtherWrites() {
+        openStorage();
+        putOrDeleteRows(0, ROWS, false);
+        long peakBytes = usedBytes();
+        assertThat(peakBytes).isGreaterThan((long) ROWS * ROW_BYTES);
+        putOrDeleteRows(0, ROWS / 3, true);
         assertThat(storage.tables(1).table("rows").get(bytes("key" + (ROWS - 1))))
                 .isNotNull(); // Leaves a read transaction open, as on an idle node.
-        awaitLessThan(full * 3 / 4);
+        awaitUsedBytesBelow(peakBytes * 3 / 4);
     }
 
     @Test
-    void D16_roomComesBackWhenTheSnapshotThatHeldItIsClosed() {
-        start();
-        write(0, ROWS, false);
-        storage.maintain(0);
+    void D16_spacePinnedBySnapshotIsReclaimedAfterClose() {
+        openStorage();
+        putOrDeleteRows(0, ROWS, false);
+        storage.runMaintenance(0);
         var snapshot = storage.tables(1).openSnapshot();
-        write(0, ROWS / 2, true);
-        long full = usedBytes();
-        storage.maintain(0);
+        putOrDeleteRows(0, ROWS / 2, true);
+        long peakBytes = usedBytes();
+        storage.runMaintenance(0);
         assertThat(snapshot.read(1)).isNotEmpty();
         snapshot.close();
-        awaitLessThan(full * 3 / 4);
+        awaitUsedBytesBelow(peakBytes * 3 / 4);
     }
 
     @Test
-    void D12_aNodeThatIsFullWhenItStartsGetsOutAsWell() {
-        start();
-        write(0, ROWS, false);
-        long full = usedBytes();
-        write(0, ROWS / 3, true);
+    void D12_spaceIsReclaimedWhenNodeStartsWithFullDisk() {
+        openStorage();
+        putOrDeleteRows(0, ROWS, false);
+        long peakBytes = usedBytes();
+        putOrDeleteRows(0, ROWS / 3, true);
         storage.close();
-        start();
-        awaitLessThan(full * 3 / 4);
+        openStorage();
+        awaitUsedBytesBelow(peakBytes * 3 / 4);
         assertThat(storage.tables(1).table("rows").get(bytes("key" + (ROWS - 1))))
                 .hasSize(ROW_BYTES);
     }

@@ -13,21 +13,21 @@ import jetbrains.exodus.log.LogUtil;
  * checksums of a file's full pages are in a separate file {@code NAME.sum}, and the synced length of the log is in
  * {@code mark}, which can be very stale after a power failure.
  */
-final class Format2 {
+final class Format2Upgrader {
     static final int FORMAT = 2;
 
-    private static final int PAGE_BYTES = Trailer.PAGE_BYTES;
+    private static final int PAGE_BYTES = FileTrailer.PAGE_BYTES;
 
     private final Path env;
     private final long markedEnd;
-    private final int markedTail;
+    private final int markedTailCrc;
 
-    private Format2(Path env, byte[] markBytes) {
+    private Format2Upgrader(Path env, byte[] markBytes) {
         ByteBuffer mark = ByteBuffer.wrap(markBytes);
-        boolean readable = markBytes.length == 16 && mark.getInt(12) == Trailer.sum(markBytes, 0, 12);
+        boolean readable = markBytes.length == 16 && mark.getInt(12) == FileTrailer.computeChecksum(markBytes, 0, 12);
         this.env = env;
         this.markedEnd = readable ? mark.getLong(0) : 0;
-        this.markedTail = readable ? mark.getInt(8) : 0;
+        this.markedTailCrc = readable ? mark.getInt(8) : 0;
     }
 
     /**
@@ -36,14 +36,15 @@ final class Format2 {
      * @param allFiles true if the whole directory is in format 2; false to convert only files that were restored from a
      *     format 2 directory, which are recognized by their shorter length
      */
-    static void addTrailers(Path env, Path mark, boolean all) throws IOException {
-        Format2 old = new Format2(env, Files.exists(mark) ? Files.readAllBytes(mark) : new byte[0]);
-        List<Long> addresses = XodusFiles.addresses(env);
+    static void addTrailers(Path env, Path mark, boolean allFiles) throws IOException {
+        Format2Upgrader upgrader =
+                new Format2Upgrader(env, Files.exists(mark) ? Files.readAllBytes(mark) : new byte[0]);
+        List<Long> addresses = XodusLogFiles.listFileAddresses(env);
         for (long address : addresses) {
-            long length = Files.size(old.path(address));
-            boolean isOld = all || length > 0 && length <= XodusFiles.FILE_BYTES;
-            if (isOld && Trailer.read(old.path(address), address).isEmpty()) {
-                old.addTrailer(address, address == addresses.get(addresses.size() - 1));
+            long length = Files.size(upgrader.path(address));
+            boolean isOld = allFiles || length > 0 && length <= XodusLogFiles.FILE_BYTES;
+            if (isOld && FileTrailer.read(upgrader.path(address), address).isEmpty()) {
+                upgrader.addTrailer(address, address == addresses.get(addresses.size() - 1));
             }
         }
     }
@@ -52,42 +53,47 @@ final class Format2 {
         return env.resolve(LogUtil.getLogFilename(address));
     }
 
-    private void addTrailer(long address, boolean last) throws IOException {
-        Path sums = env.resolve(LogUtil.getLogFilename(address) + ".sum");
-        ByteBuffer known = ByteBuffer.wrap(Files.exists(sums) ? Files.readAllBytes(sums) : new byte[0]);
-        Trailer trailer = new Trailer(address);
+    private void addTrailer(long address, boolean isLastFile) throws IOException {
+        Path checksumPath = env.resolve(LogUtil.getLogFilename(address) + ".sum");
+        ByteBuffer storedChecksums =
+                ByteBuffer.wrap(Files.exists(checksumPath) ? Files.readAllBytes(checksumPath) : new byte[0]);
+        FileTrailer trailer = new FileTrailer(address);
         try (RandomAccessFile file = new RandomAccessFile(path(address).toFile(), "rw")) {
-            int length = (int) Math.min(file.length(), XodusFiles.FILE_BYTES);
+            int length = (int) Math.min(file.length(), XodusLogFiles.FILE_BYTES);
             byte[] bytes = new byte[length];
             file.readFully(bytes);
-            if (last) {
-                length = end(address, bytes);
+            if (isLastFile) {
+                length = findLogEnd(address, bytes);
             }
             for (int start = 0; start + PAGE_BYTES <= length; start += PAGE_BYTES) {
                 int page = start / PAGE_BYTES;
-                boolean promised = address + start + PAGE_BYTES <= markedEnd;
-                int sum = promised && known.limit() >= 4 * page + 4 ? known.getInt(4 * page) : 0;
-                trailer.page(page, sum == 0 ? Trailer.sum(bytes, start, PAGE_BYTES) : sum);
+                boolean isSynced = address + start + PAGE_BYTES <= markedEnd;
+                int checksum =
+                        isSynced && storedChecksums.limit() >= 4 * page + 4 ? storedChecksums.getInt(4 * page) : 0;
+                trailer.setPageChecksum(
+                        page, checksum == 0 ? FileTrailer.computeChecksum(bytes, start, PAGE_BYTES) : checksum);
             }
             int tail = length - length % PAGE_BYTES;
-            file.setLength(XodusFiles.FILE_BYTES + Trailer.BYTES);
-            int tailSum = Trailer.sum(bytes, tail, length - tail);
-            trailer.write(file, length, tailSum);
+            file.setLength(XodusLogFiles.FILE_BYTES + FileTrailer.BYTES);
+            int tailCrc = FileTrailer.computeChecksum(bytes, tail, length - tail);
+            trailer.writeNext(file, length, tailCrc);
             // Write it twice: recovery treats a lone first trailer as possibly belonging to an interrupted sync.
-            trailer.write(file, length, tailSum);
+            trailer.writeNext(file, length, tailCrc);
             file.getFD().sync();
         }
-        Files.deleteIfExists(sums);
+        Files.deleteIfExists(checksumPath);
     }
 
     /**
      * Returns the offset at which the log ends in its last file. Trailing zeros are unsynced bytes that a power failure
      * left behind.
      */
-    private int end(long address, byte[] bytes) {
+    private int findLogEnd(long address, byte[] bytes) {
         int marked = (int) Math.max(0, Math.min(bytes.length, markedEnd - address));
         int tail = marked - marked % PAGE_BYTES;
-        if (address + marked == markedEnd && marked > tail && Trailer.sum(bytes, tail, marked - tail) != markedTail) {
+        if (address + marked == markedEnd
+                && marked > tail
+                && FileTrailer.computeChecksum(bytes, tail, marked - tail) != markedTailCrc) {
             // Synced data is corrupt. Xodus continues from the preceding page, and the loss is detected later.
             return tail;
         }

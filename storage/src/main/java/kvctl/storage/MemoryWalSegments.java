@@ -10,49 +10,49 @@ import java.util.random.RandomGenerator;
 /**
  * The in-memory {@link WalSegments} of a {@link MemoryDisk}. For fault injection, it can undo, corrupt and tear writes.
  */
-final class MemorySegments implements Segments {
+final class MemoryWalSegments implements WalSegments {
     private static final int SECTOR_BYTES = 512;
 
     /** The number of recent writes that can be undone or corrupted. */
-    private static final int REMEMBERED = 16;
+    private static final int MAX_WRITE_HISTORY = 16;
 
     /** The contents of the segment files. Each array grows on demand as data is written. */
     private final List<byte[]> files = new ArrayList<>();
 
-    private final Deque<Write> last = new ArrayDeque<>();
-    private int bytes;
+    private final Deque<UndoRecord> writeHistory = new ArrayDeque<>();
+    private int segmentBytes;
     private final Runnable beforeWrite;
     private final Runnable beforeSync;
-    private RandomGenerator tearing;
+    private RandomGenerator tearRandom;
 
     /**
      * The undo record of one write.
      *
      * @param previousBytes the bytes that the write overwrote
      */
-    private record Write(int file, int offset, byte[] before) {}
+    private record UndoRecord(int file, int offset, byte[] previousBytes) {}
 
     /**
      * Creates the segments with hooks that run before each write and each sync. Either hook may throw to inject a
      * failure.
      */
-    MemorySegments(Runnable beforeWrite, Runnable beforeSync) {
+    MemoryWalSegments(Runnable beforeWrite, Runnable beforeSync) {
         this.beforeWrite = beforeWrite;
         this.beforeSync = beforeSync;
     }
 
-    void copyTo(MemorySegments copy) {
-        copy.bytes = bytes;
+    void copyTo(MemoryWalSegments copy) {
+        copy.segmentBytes = segmentBytes;
         files.forEach(file -> copy.files.add(file.clone()));
     }
 
-    void bytes(int ofEach) {
-        bytes = ofEach;
+    void setSegmentBytes(int size) {
+        segmentBytes = size;
     }
 
     /** Simulates a power failure during the next write, so that only a random subset of its sectors is stored. */
-    void tearNext(RandomGenerator random) {
-        tearing = random;
+    void tearNextWrite(RandomGenerator random) {
+        tearRandom = random;
     }
 
     /**
@@ -60,10 +60,10 @@ final class MemorySegments implements Segments {
      *
      * @return false if the write history is empty
      */
-    boolean forget() {
-        Write write = last.pollLast();
+    boolean undoLastWrite() {
+        UndoRecord write = writeHistory.pollLast();
         if (write != null) {
-            System.arraycopy(write.before, 0, files.get(write.file), write.offset, write.before.length);
+            System.arraycopy(write.previousBytes, 0, files.get(write.file), write.offset, write.previousBytes.length);
         }
         return write != null;
     }
@@ -73,23 +73,23 @@ final class MemorySegments implements Segments {
      *
      * @return false if that write is no longer in the history
      */
-    boolean damage(int fromLast) {
-        List<Write> writes = List.copyOf(last);
+    boolean corruptWrite(int fromLast) {
+        List<UndoRecord> writes = List.copyOf(writeHistory);
         if (fromLast >= writes.size()) {
             return false;
         }
-        Write write = writes.get(writes.size() - 1 - fromLast);
-        files.get(write.file)[write.offset + write.before.length - 1] ^= 1;
+        UndoRecord write = writes.get(writes.size() - 1 - fromLast);
+        files.get(write.file)[write.offset + write.previousBytes.length - 1] ^= 1;
         return true;
     }
 
     @Override
-    public int bytes() {
-        return bytes;
+    public int segmentBytes() {
+        return segmentBytes;
     }
 
     @Override
-    public int count() {
+    public int fileCount() {
         return files.size();
     }
 
@@ -105,47 +105,47 @@ final class MemorySegments implements Segments {
         beforeWrite.run();
         byte[] content = files.get(file);
         if (content.length < offset + length) {
-            content = Arrays.copyOf(content, Math.min(bytes, Math.max(2 * content.length, offset + length)));
+            content = Arrays.copyOf(content, Math.min(segmentBytes, Math.max(2 * content.length, offset + length)));
             files.set(file, content);
         }
-        last.addLast(new Write(file, offset, Arrays.copyOfRange(content, offset, offset + length)));
-        if (last.size() > REMEMBERED) {
-            last.removeFirst();
+        writeHistory.addLast(new UndoRecord(file, offset, Arrays.copyOfRange(content, offset, offset + length)));
+        if (writeHistory.size() > MAX_WRITE_HISTORY) {
+            writeHistory.removeFirst();
         }
-        if (tearing == null) {
+        if (tearRandom == null) {
             System.arraycopy(batch, 0, content, offset, length);
             beforeSync.run();
             return;
         }
         for (int at = 0; at < length; at += SECTOR_BYTES - (offset + at) % SECTOR_BYTES) {
             int end = Math.min(length, at + SECTOR_BYTES - (offset + at) % SECTOR_BYTES);
-            System.arraycopy(batch, at, content, offset + at, tearing.nextBoolean() ? end - at : 0);
+            System.arraycopy(batch, at, content, offset + at, tearRandom.nextBoolean() ? end - at : 0);
         }
-        tearing = null;
+        tearRandom = null;
         throw new IllegalStateException("injected power cut");
     }
 
     @Override
-    public boolean hasRoom() {
+    public boolean hasAmpleDiskSpace() {
         return true;
     }
 
     @Override
-    public int add() {
+    public int addFile() {
         files.add(new byte[1 << 10]);
         return files.size() - 1;
     }
 
     @Override
-    public void drop() {
+    public void deleteLastFile() {
         files.remove(files.size() - 1);
-        last.removeIf(write -> write.file == files.size());
+        writeHistory.removeIf(write -> write.file == files.size());
     }
 
     @Override
-    public void clear() {
+    public void deleteAllFiles() {
         files.clear();
-        last.clear();
+        writeHistory.clear();
     }
 
     @Override

@@ -27,60 +27,60 @@ import jetbrains.exodus.log.LogUtil;
  * It uses {@link RandomAccessFile} and {@code FileDescriptor.sync}, which ignore interrupts. Every full page is
  * verified when it is read. It is thread-safe as Xodus requires: many concurrent readers, and one writer at a time.
  */
-final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFaults {
+final class XodusLogFiles extends AbstractDataWriter implements DataReader, DiskFaults {
     /**
      * The size of a Xodus log file. It must fit the largest row (a 4 MiB value), but stay small because the cleaner
      * blocks the writer while it processes one file.
      */
     static final int FILE_BYTES = 9 << 19;
 
-    private static final int PAGE_BYTES = Trailer.PAGE_BYTES;
+    private static final int PAGE_BYTES = FileTrailer.PAGE_BYTES;
 
     /** The name of the marker file that records the location of a corrupt page. */
-    private static final String DAMAGED = "damaged";
+    private static final String CORRUPTION_MARKER_FILE = "damaged";
 
     /**
      * How long the free disk space is cached. A disk does not fill up in this time, and querying it takes a significant
      * part of an event-loop iteration.
      */
-    private static final long ASK_EVERY_NS = 100_000_000;
+    private static final long FREE_SPACE_CACHE_NS = 100_000_000;
 
     private final Path dir;
     private final Map<Long, RandomAccessFile> openForRead = new ConcurrentHashMap<>();
-    private final Map<Long, Trailer> trailers = new ConcurrentHashMap<>();
-    private volatile long askedNs = System.nanoTime() - ASK_EVERY_NS - 1;
+    private final Map<Long, FileTrailer> trailers = new ConcurrentHashMap<>();
+    private volatile long freeSpaceCheckedNs = System.nanoTime() - FREE_SPACE_CACHE_NS - 1;
     private volatile long freeBytes;
     private volatile RuntimeException failure;
-    private volatile boolean abandoned;
-    private final BallastFile reserve;
+    private volatile boolean writesDisabled;
+    private final BallastFile ballast;
     private DiskFaults faults;
-    private String node = "NODE";
+    private String nodeName = "NODE";
 
     private RandomAccessFile file;
     private RandomAccessFile trailerFile;
     private FileBlock block;
-    private Trailer trailer;
+    private FileTrailer trailer;
 
     /** The address after the last byte of the Xodus log. */
-    private volatile long written;
+    private volatile long endAddress;
 
     /** The running checksum of the partially written last page. */
     private final CRC32C pageCrc = new CRC32C();
 
     private final AtomicLong removedBytes = new AtomicLong();
-    private boolean lostEnd;
+    private boolean hasCorruptTail;
 
-    XodusFiles(Path dir) {
+    XodusLogFiles(Path dir) {
         this(dir, DiskFaults.NONE);
     }
 
-    XodusFiles(Path dir, DiskFaults faults) {
+    XodusLogFiles(Path dir, DiskFaults faults) {
         this.dir = dir;
-        this.reserve = new BallastFile(dir.resolveSibling("reserve"));
+        this.ballast = new BallastFile(dir.resolveSibling("reserve"));
         this.faults = faults;
     }
 
-    void faults(DiskFaults hook) {
+    void setFaults(DiskFaults hook) {
         faults = hook;
     }
 
@@ -88,13 +88,13 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
      * Delegates to the current fault injection hook, so that the other files in the data directory use the same hook.
      */
     @Override
-    public void before(String call) throws IOException {
-        faults.before(call);
+    public void beforeIo(String operation) throws IOException {
+        faults.beforeIo(operation);
     }
 
     @Override
-    public void around(String call, Call body) throws IOException {
-        faults.around(call, body);
+    public void interceptIo(String operation, IoOperation body) throws IOException {
+        faults.interceptIo(operation, body);
     }
 
     /**
@@ -103,14 +103,15 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
      */
     long freeBytes() {
         long nowNs = System.nanoTime();
-        if (nowNs - askedNs > ASK_EVERY_NS) {
+        if (nowNs - freeSpaceCheckedNs > FREE_SPACE_CACHE_NS) {
             long free = dir.toFile().getUsableSpace();
-            boolean says = free > 0 || dir.toFile().getTotalSpace() > 0; // Some file systems do not report their size.
-            if (says) {
-                reserve.look(free);
+            boolean isReported =
+                    free > 0 || dir.toFile().getTotalSpace() > 0; // Some file systems do not report their size.
+            if (isReported) {
+                ballast.adjustToFreeSpace(free);
             }
-            freeBytes = says ? free : Long.MAX_VALUE;
-            askedNs = nowNs; // Set last, because another thread may read the cached value.
+            freeBytes = isReported ? free : Long.MAX_VALUE;
+            freeSpaceCheckedNs = nowNs; // Set last, because another thread may read the cached value.
         }
         return faults.freeBytes(freeBytes);
     }
@@ -125,7 +126,7 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
      *
      * @throws RuntimeException the first failure, if there was one
      */
-    void check() {
+    void checkNotFailed() {
         RuntimeException first = failure;
         if (first != null) {
             throw new IllegalStateException(first.getMessage(), first);
@@ -138,13 +139,13 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
      * Finds the end of the Xodus log as of the last durable sync. Later bytes were never acknowledged and may have been
      * torn by a power failure, so they are dropped, as is a last file that was never synced.
      */
-    void prepare() throws IOException {
-        checkWhatWasDamaged();
-        List<Long> all = addresses(0);
+    void recoverLogEnd() throws IOException {
+        recheckCorruptPage();
+        List<Long> all = listFileAddresses(0);
         int last = all.size() - 1;
-        Trailer found = last < 0 ? null : lastTrailer(all.get(last));
+        FileTrailer found = last < 0 ? null : findDurableTrailer(all.get(last));
         if (found == null && last > 0) {
-            found = lastTrailer(all.get(--last));
+            found = findDurableTrailer(all.get(--last));
             if (found == null) { // A file is created only after the previous one has been synced.
                 throw new StorageException(path(all.get(last)) + " is not a complete file of this log; restore the "
                         + dir + " that belongs here");
@@ -156,8 +157,8 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         }
         if (found != null) {
             trailers.put(all.get(last), found);
-            written = all.get(last) + found.length();
-            writeAgain(all.get(last), found);
+            endAddress = all.get(last) + found.syncedLength();
+            rewriteAndSync(all.get(last), found);
         }
         syncDirectory();
     }
@@ -167,17 +168,17 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
      * page cache: either the previous process was killed, or its last sync failed and the operating system marked the
      * pages as clean.
      */
-    private void writeAgain(long address, Trailer last) {
-        guard("sync", () -> {
-            try (RandomAccessFile each = new RandomAccessFile(path(address).toFile(), "rw")) {
-                byte[] bytes = new byte[last.length()];
-                each.readFully(bytes);
-                each.seek(0);
-                each.write(bytes);
-                if (!lostEnd) {
-                    last.writeAgain(each);
+    private void rewriteAndSync(long address, FileTrailer last) {
+        runGuardedIo("sync", () -> {
+            try (RandomAccessFile logFile = new RandomAccessFile(path(address).toFile(), "rw")) {
+                byte[] bytes = new byte[last.syncedLength()];
+                logFile.readFully(bytes);
+                logFile.seek(0);
+                logFile.write(bytes);
+                if (!hasCorruptTail) {
+                    last.writeCurrent(logFile);
                 }
-                each.getFD().sync();
+                logFile.getFD().sync();
             }
         });
     }
@@ -185,10 +186,10 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
     /**
      * Returns the trailer that describes the last durable sync of a file, or null if the file has never been synced.
      */
-    private Trailer lastTrailer(long address) throws IOException {
-        List<Trailer> readable = Trailer.read(path(address), address);
-        for (Trailer each : readable) {
-            if (each.isSound(path(address))) {
+    private FileTrailer findDurableTrailer(long address) throws IOException {
+        List<FileTrailer> readable = FileTrailer.read(path(address), address);
+        for (FileTrailer each : readable) {
+            if (each.matchesFile(path(address))) {
                 return each;
             }
         }
@@ -197,11 +198,11 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         }
         // No trailer matches, although an older one was durable before the newest was written, so synced data is
         // corrupt.
-        Trailer newest = readable.get(0);
-        int sound = newest.soundLength(path(address));
-        if (sound < newest.length()) {
-            lostEnd = true;
-            newest.cutAt(sound);
+        FileTrailer newest = readable.get(0);
+        int validLength = newest.validLength(path(address));
+        if (validLength < newest.syncedLength()) {
+            hasCorruptTail = true;
+            newest.truncateTo(validLength);
         }
         return newest;
     }
@@ -209,8 +210,8 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
     /**
      * Returns true if synced data at the end of the Xodus log is corrupt. Xodus then continues from the data before it.
      */
-    boolean lostEnd() {
-        return lostEnd;
+    boolean hasCorruptTail() {
+        return hasCorruptTail;
     }
 
     // ---- reads by Xodus
@@ -227,15 +228,19 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
 
     @Override
     public Iterable<Block> getBlocks(long fromAddress) {
-        return addresses(fromAddress).stream().<Block>map(FileBlock::new).toList();
+        return listFileAddresses(fromAddress).stream()
+                .<Block>map(FileBlock::new)
+                .toList();
     }
 
-    private List<Long> addresses(long from) {
-        return addresses(dir).stream().filter(address -> address >= from).toList();
+    private List<Long> listFileAddresses(long from) {
+        return listFileAddresses(dir).stream()
+                .filter(address -> address >= from)
+                .toList();
     }
 
     /** Returns the start addresses of the Xodus log files in a directory, in ascending order. */
-    static List<Long> addresses(Path dir) {
+    static List<Long> listFileAddresses(Path dir) {
         try (Stream<Path> paths = Files.list(dir)) {
             return paths.map(p -> p.getFileName().toString())
                     .filter(LogUtil::isLogFileName)
@@ -251,11 +256,11 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         return dir.resolve(LogUtil.getLogFilename(address));
     }
 
-    private Trailer trailer(long address) {
+    private FileTrailer trailer(long address) {
         return trailers.computeIfAbsent(address, a -> {
             try {
-                List<Trailer> readable = Files.exists(path(a)) ? Trailer.read(path(a), a) : List.of();
-                return readable.isEmpty() ? new Trailer(a) : readable.get(0);
+                List<FileTrailer> readable = Files.exists(path(a)) ? FileTrailer.read(path(a), a) : List.of();
+                return readable.isEmpty() ? new FileTrailer(a) : readable.get(0);
             } catch (IOException e) {
                 throw new UncheckedIOException(e.getMessage(), e);
             }
@@ -273,133 +278,136 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
         synchronized (source) {
             try {
                 source.seek(position);
-                int done = 0;
-                while (done < count) {
-                    int n = source.read(output, offset + done, count - done);
+                int bytesRead = 0;
+                while (bytesRead < count) {
+                    int n = source.read(output, offset + bytesRead, count - bytesRead);
                     if (n < 0) {
                         break;
                     }
-                    done += n;
+                    bytesRead += n;
                 }
-                return done;
+                return bytesRead;
             } catch (IOException e) {
                 throw new UncheckedIOException("read in " + dir + ": " + e.getMessage(), e);
             }
         }
     }
 
-    private void verify(long address, byte[] page, int offset, long position) {
-        if (!trailer(address).matches((int) (position / PAGE_BYTES), page, offset)) {
-            throw damaged(address, position);
+    private void verifyPage(long address, byte[] page, int offset, long position) {
+        if (!trailer(address).matchesPage((int) (position / PAGE_BYTES), page, offset)) {
+            throw failOnCorruptPage(address, position);
         }
     }
 
     // ---- corruption
 
-    void node(String name) {
-        node = name;
+    void setNodeName(String name) {
+        nodeName = name;
     }
 
-    private StorageException damaged(long address, long position) {
+    private StorageException failOnCorruptPage(long address, long position) {
         try {
-            Files.writeString(dir.resolve(DAMAGED), address + " " + position);
+            Files.writeString(dir.resolve(CORRUPTION_MARKER_FILE), address + " " + position);
         } catch (IOException e) {
             // Without the marker file, the corruption is detected again when the page is next read.
         }
-        return damaged(path(address) + " is damaged near byte " + position);
+        return failOnCorruption(path(address) + " is damaged near byte " + position);
     }
 
     /** Records corruption as a fatal failure for all threads, and returns the exception to throw. */
-    StorageException damaged(String what) {
-        StorageException damage = new StorageException(what + StorageException.copyFromOthers(node, dir));
-        failure = damage;
-        return damage;
+    StorageException failOnCorruption(String description) {
+        StorageException error = new StorageException(description + StorageException.repairHint(nodeName, dir));
+        failure = error;
+        return error;
     }
 
     /**
      * Rechecks the page named in the corruption marker file, if there is one. A node that stopped on a corrupt page
      * must not serve again until that page reads correctly.
      */
-    private void checkWhatWasDamaged() throws IOException {
-        Path note = dir.resolve(DAMAGED);
-        if (!Files.exists(note)) {
+    private void recheckCorruptPage() throws IOException {
+        Path marker = dir.resolve(CORRUPTION_MARKER_FILE);
+        if (!Files.exists(marker)) {
             return;
         }
-        String[] words = Files.readString(note, StandardCharsets.ISO_8859_1).split(" ");
-        if (words.length == 2 && words[0].matches("[0-9]{1,18}") && words[1].matches("[0-9]{1,9}")) {
-            long address = Long.parseLong(words[0]);
-            long position = Long.parseLong(words[1]);
+        String[] fields = Files.readString(marker, StandardCharsets.ISO_8859_1).split(" ");
+        if (fields.length == 2 && fields[0].matches("[0-9]{1,18}") && fields[1].matches("[0-9]{1,9}")) {
+            long address = Long.parseLong(fields[0]);
+            long position = Long.parseLong(fields[1]);
             byte[] page = new byte[PAGE_BYTES];
             if (Files.exists(path(address))
                     && (readFully(address, page, position, 0, PAGE_BYTES) < PAGE_BYTES
-                            || !trailer(address).matches((int) (position / PAGE_BYTES), page, 0))) {
+                            || !trailer(address).matchesPage((int) (position / PAGE_BYTES), page, 0))) {
                 closeReaders();
-                throw damaged(address, position);
+                throw failOnCorruptPage(address, position);
             }
         }
-        Files.delete(note);
+        Files.delete(marker);
     }
 
     // ---- writes by Xodus
 
     @Override
     public Block write(byte[] bytes, int off, int len) {
-        guard("write", () -> {
+        runGuardedIo("write", () -> {
             file.write(bytes, off, len);
-            digest(bytes, off, len);
+            updatePageChecksums(bytes, off, len);
         });
         return block;
     }
 
-    private void digest(byte[] bytes, int off, int len) {
-        long end = written;
+    private void updatePageChecksums(byte[] bytes, int off, int len) {
+        long end = endAddress;
         int from = off;
-        int left = len;
-        while (left > 0) {
-            int n = Math.min(left, PAGE_BYTES - (int) (end % PAGE_BYTES));
+        int remaining = len;
+        while (remaining > 0) {
+            int n = Math.min(remaining, PAGE_BYTES - (int) (end % PAGE_BYTES));
             pageCrc.update(bytes, from, n);
             end += n;
             from += n;
-            left -= n;
+            remaining -= n;
             if (end % PAGE_BYTES == 0) {
-                trailer.page((int) ((end - 1 - block.getAddress()) / PAGE_BYTES), (int) pageCrc.getValue());
+                trailer.setPageChecksum((int) ((end - 1 - block.getAddress()) / PAGE_BYTES), (int) pageCrc.getValue());
                 pageCrc.reset();
             }
         }
-        written = end;
+        endAddress = end;
     }
 
     @Override
     protected void syncImpl() {
-        long now = written;
-        guard("trailer", () -> trailer.write(trailerFile, (int) (now - block.getAddress()), (int) pageCrc.getValue()));
-        guard("sync", () -> file.getFD().sync());
+        long end = endAddress;
+        runGuardedIo(
+                "trailer",
+                () -> trailer.writeNext(trailerFile, (int) (end - block.getAddress()), (int) pageCrc.getValue()));
+        runGuardedIo("sync", () -> file.getFD().sync());
     }
 
     @Override
     public void syncDirectory() {
-        guard("syncDirectory", () -> DataDirectory.sync(dir));
+        runGuardedIo("syncDirectory", () -> DataDirectory.syncDirectory(dir));
     }
 
     @Override
     protected Block openOrCreateBlockImpl(long address, long length) {
-        guard("open", () -> {
+        runGuardedIo("open", () -> {
             file = new RandomAccessFile(path(address).toFile(), "rw");
             trailerFile = new RandomAccessFile(path(address).toFile(), "rw");
-            if (file.length() != FILE_BYTES + Trailer.BYTES) {
-                file.setLength(FILE_BYTES + Trailer.BYTES); // The file is sparse, so unwritten parts use no disk space.
+            if (file.length() != FILE_BYTES + FileTrailer.BYTES) {
+                file.setLength(
+                        FILE_BYTES + FileTrailer.BYTES); // The file is sparse, so unwritten parts use no disk space.
             }
             trailer = trailer(address);
             pageCrc.reset();
-            pageCrc.update(tail(file, length));
-            written = address + length;
+            pageCrc.update(readPartialPage(file, length));
+            endAddress = address + length;
         });
         block = new FileBlock(address);
         return block;
     }
 
     /** Reads the partially written last page, and leaves the file pointer at its end for the next write. */
-    private static byte[] tail(RandomAccessFile file, long length) throws IOException {
+    private static byte[] readPartialPage(RandomAccessFile file, long length) throws IOException {
         byte[] tail = new byte[(int) (length % PAGE_BYTES)];
         file.seek(length - tail.length);
         file.readFully(tail);
@@ -424,7 +432,7 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
     @Override
     public void removeBlock(long blockAddress, RemoveBlockType type) {
         closeQuietly(openForRead.remove(blockAddress));
-        guard("remove", () -> {
+        runGuardedIo("remove", () -> {
             removedBytes.addAndGet(path(blockAddress).toFile().length());
             Files.deleteIfExists(path(blockAddress));
             trailers.remove(blockAddress);
@@ -435,13 +443,15 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
     public void truncateBlock(long blockAddress, long length) {
         closeQuietly(openForRead.remove(blockAddress));
         syncDirectory(); // Later files that were deleted must not reappear after a crash.
-        guard("truncate", () -> {
-            try (RandomAccessFile each = new RandomAccessFile(path(blockAddress).toFile(), "rw")) {
-                byte[] tail = tail(each, length);
-                trailer(blockAddress).write(each, (int) length, Trailer.sum(tail, 0, tail.length));
-                each.getFD().sync();
+        runGuardedIo("truncate", () -> {
+            try (RandomAccessFile logFile =
+                    new RandomAccessFile(path(blockAddress).toFile(), "rw")) {
+                byte[] tail = readPartialPage(logFile, length);
+                trailer(blockAddress)
+                        .writeNext(logFile, (int) length, FileTrailer.computeChecksum(tail, 0, tail.length));
+                logFile.getFD().sync();
             }
-            written = blockAddress + length;
+            endAddress = blockAddress + length;
         });
     }
 
@@ -465,42 +475,42 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
      * declare and which closes only the writer.
      */
     void closeReaders() {
-        openForRead.values().forEach(XodusFiles::closeQuietly);
+        openForRead.values().forEach(XodusLogFiles::closeQuietly);
         openForRead.clear();
     }
 
-    private static void closeQuietly(AutoCloseable each) {
-        if (each != null) {
+    private static void closeQuietly(AutoCloseable closeable) {
+        if (closeable != null) {
             try {
-                each.close();
+                closeable.close();
             } catch (Exception e) {
                 // The file has no buffered data to lose.
             }
         }
     }
 
-    private void guard(String call, Call body) {
-        if (abandoned) {
+    private void runGuardedIo(String operation, IoOperation body) {
+        if (writesDisabled) {
             return;
         }
-        check();
+        checkNotFailed();
         try {
-            faults.around(call, body);
+            faults.interceptIo(operation, body);
         } catch (IOException | RuntimeException e) {
-            RuntimeException first = new IllegalStateException(call + " in " + dir + ": " + e.getMessage(), e);
+            RuntimeException first = new IllegalStateException(operation + " in " + dir + ": " + e.getMessage(), e);
             failure = first;
             throw first;
         }
     }
 
     /** Turns all further writes into no-ops. Called after a fatal storage failure, even one that occurred elsewhere. */
-    void abandon() {
-        abandoned = true;
+    void disableWrites() {
+        writesDisabled = true;
     }
 
     /** Turns all further writes into no-ops if a failure was recorded, so that Xodus can close and free its memory. */
-    void abandonIfFailed() {
-        abandoned |= failure != null;
+    void disableWritesIfFailed() {
+        writesDisabled |= failure != null;
     }
 
     private final class FileBlock implements Block {
@@ -517,20 +527,20 @@ final class XodusFiles extends AbstractDataWriter implements DataReader, DiskFau
 
         @Override
         public long length() {
-            return Math.max(0, Math.min(FILE_BYTES, written - address));
+            return Math.max(0, Math.min(FILE_BYTES, endAddress - address));
         }
 
         @Override
         public int read(byte[] output, long position, int offset, int count) {
             int available = (int) Math.max(0, Math.min(count, length() - position));
-            int done = readFully(address, output, position, offset, available);
-            if (done < available) {
-                throw damaged(path(address) + " was cut short near byte " + (position + done));
+            int bytesRead = readFully(address, output, position, offset, available);
+            if (bytesRead < available) {
+                throw failOnCorruption(path(address) + " was cut short near byte " + (position + bytesRead));
             }
-            if (done == PAGE_BYTES && position % PAGE_BYTES == 0) {
-                verify(address, output, offset, position);
+            if (bytesRead == PAGE_BYTES && position % PAGE_BYTES == 0) {
+                verifyPage(address, output, offset, position);
             }
-            return done;
+            return bytesRead;
         }
 
         @Override

@@ -1,10 +1,10 @@
 package kvctl.storage;
 
-import static kvctl.storage.StorageContract.append;
 import static kvctl.storage.StorageContract.bytes;
+import static kvctl.storage.StorageContract.describeLog;
 import static kvctl.storage.StorageContract.entries;
-import static kvctl.storage.StorageContract.log;
-import static kvctl.storage.StorageContract.promise;
+import static kvctl.storage.StorageContract.saveEntries;
+import static kvctl.storage.StorageContract.saveHardState;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -25,69 +25,71 @@ import kvctl.raft.Store.Save;
 import org.junit.jupiter.api.Test;
 
 /** Tests recovery from files that were truncated, corrupted, replaced or rolled back (HAZARDS D4, D5, D10). */
-class DiskDamageTest extends DiskFixture {
+class DiskCorruptionTest extends DiskFixture {
     private static final int ENTRIES = 20;
     private static final int ROWS = 2_000;
 
     // ---- D4, D10
 
     /** Writes thirty batches for group 1 and the hard state of group 2, then closes the storage. */
-    private void write() {
+    private void writeBatches() {
         Storage storage = open(dir);
         for (int i = 0; i < 30; i++) {
             storage.save(List.of(new Save(1, new HardState(i + 1, 2), null, entries(i * 9 + 1, i * 9 + 9, 1), null)));
         }
-        storage.save(promise(2, 9, 3));
+        storage.save(saveHardState(2, 9, 3));
         storage.close();
     }
 
-    private Path journal(Path at) {
-        return at.resolve("journal/0");
+    private Path firstWalSegment(Path dataDir) {
+        return dataDir.resolve("journal/0");
     }
 
     @Test
-    void D4_aJournalThatLostItsEndMakesTheNodeForgetful() throws IOException {
-        write();
+    void D4_zeroedWalTailMarksReplicasAsRecovering() throws IOException {
+        writeBatches();
         for (int bytes : new int[] {1, 7, 100, 1_000, 4_096, 8_000}) {
-            Path copy = killed();
-            int end = journalEnd(journal(copy));
-            try (RandomAccessFile file = new RandomAccessFile(journal(copy).toFile(), "rw")) {
+            Path copy = copyAsIfKilled();
+            int end = findWalEnd(firstWalSegment(copy));
+            try (RandomAccessFile file =
+                    new RandomAccessFile(firstWalSegment(copy).toFile(), "rw")) {
                 file.seek(end - bytes);
                 file.write(new byte[bytes]);
             }
-            Storage again = open(copy);
-            RestoredState restored = again.restore(1);
+            Storage reopened = open(copy);
+            RestoredState restored = reopened.restore(1);
             assertThat(restored.recovering()).isTrue();
-            assertThat(again.restore(2).recovering()).isTrue();
+            assertThat(reopened.restore(2).recovering()).isTrue();
             assertThat(restored.hardState()).isEqualTo(new HardState(30, 2));
-            assertThat(again.restore(2).hardState()).isEqualTo(new HardState(9, 3));
-            assertThat(log(restored))
-                    .isEqualTo(log(entries(1, restored.entries().size(), 1)));
-            again.close();
-            again = open(copy);
-            assertThat(again.restore(1).recovering())
+            assertThat(reopened.restore(2).hardState()).isEqualTo(new HardState(9, 3));
+            assertThat(describeLog(restored))
+                    .isEqualTo(describeLog(entries(1, restored.entries().size(), 1)));
+            reopened.close();
+            reopened = open(copy);
+            assertThat(reopened.restore(1).recovering())
                     .as("until it has caught up")
                     .isTrue();
-            again.markRecovered(1);
-            again.save(List.of());
-            again.close();
-            again = open(copy);
-            assertThat(again.restore(1).recovering()).isFalse();
-            assertThat(again.restore(2).recovering()).isTrue();
-            again.close();
+            reopened.markRecovered(1);
+            reopened.save(List.of());
+            reopened.close();
+            reopened = open(copy);
+            assertThat(reopened.restore(1).recovering()).isFalse();
+            assertThat(reopened.restore(2).recovering()).isTrue();
+            reopened.close();
         }
     }
 
     @Test
-    void D4_aJournalThatWasCutShortMakesTheNodeForgetful() throws IOException {
-        write();
-        try (RandomAccessFile file = new RandomAccessFile(journal(dir).toFile(), "rw")) {
+    void D4_truncatedWalMarksReplicaAsRecovering() throws IOException {
+        writeBatches();
+        try (RandomAccessFile file = new RandomAccessFile(firstWalSegment(dir).toFile(), "rw")) {
             file.setLength(1_000);
         }
-        Storage again = open(dir);
-        assertThat(again.restore(1).recovering()).isTrue();
-        assertThat(again.restore(1).hardState()).isEqualTo(new HardState(30, 2));
-        again.save(append(1, List.of(Entry.command(again.restore(1).entries().size() + 1, 31, new byte[1 << 20]))));
+        Storage reopened = open(dir);
+        assertThat(reopened.restore(1).recovering()).isTrue();
+        assertThat(reopened.restore(1).hardState()).isEqualTo(new HardState(30, 2));
+        reopened.save(saveEntries(
+                1, List.of(Entry.command(reopened.restore(1).entries().size() + 1, 31, new byte[1 << 20]))));
     }
 
     /**
@@ -95,49 +97,49 @@ class DiskDamageTest extends DiskFixture {
      * exception is the last batch, which without the mark is indistinguishable from a torn write.
      */
     @Test
-    void D4_D10_noDamagedByteIsTakenForHealthy() throws IOException {
-        write();
-        int end = journalEnd(journal(dir));
+    void D4_D10_corruptByteAnywhereInWalIsDetected() throws IOException {
+        writeBatches();
+        int end = findWalEnd(firstWalSegment(dir));
         int lastBatch = 32 + 17;
         for (int i = 0; i <= 30; i++) {
             int at = (end - 1) / 30 * i; // The last offset falls in the last batch.
-            Path copy = killed();
-            flip(journal(copy), at);
-            boolean marked = i % 2 == 0 || at >= end - lastBatch;
-            if (!marked) {
+            Path copy = copyAsIfKilled();
+            flipBit(firstWalSegment(copy), at);
+            boolean keepsMark = i % 2 == 0 || at >= end - lastBatch;
+            if (!keepsMark) {
                 Files.delete(copy.resolve("mark"));
             }
-            Storage again = open(copy);
-            RestoredState restored = again.restore(1);
+            Storage reopened = open(copy);
+            RestoredState restored = reopened.restore(1);
             assertThat(restored.recovering()).as("byte " + at).isTrue();
             assertThat(restored.hardState()).as("byte " + at).isEqualTo(new HardState(30, 2));
-            again.close();
+            reopened.close();
         }
     }
 
     @Test
-    void D4_aLostEndIsRememberedBeforeTheLogGoesOnThere() throws IOException {
-        write();
-        flip(journal(dir), journalEnd(journal(dir)) / 2);
-        XodusFiles failing = new XodusFiles(dir.resolve("env"), call -> {
+    void D4_dataLossIsRecordedBeforeWalIsWrittenAgain() throws IOException {
+        writeBatches();
+        flipBit(firstWalSegment(dir), findWalEnd(firstWalSegment(dir)) / 2);
+        XodusLogFiles failing = new XodusLogFiles(dir.resolve("env"), call -> {
             if (call.equals("writePromises")) {
                 throw new IOException("injected EIO");
             }
         });
-        assertThatThrownBy(() -> Storage.open(dir, StorageContract.DELHI, CONFIG, failing))
+        assertThatThrownBy(() -> Storage.open(dir, StorageContract.DELHI_IDENTITY, CONFIG, failing))
                 .isInstanceOf(StorageException.class);
         for (int start = 0; start < 2; start++) {
-            Storage again = open(dir);
-            assertThat(again.restore(1).recovering()).isTrue();
-            again.close();
+            Storage reopened = open(dir);
+            assertThat(reopened.restore(1).recovering()).isTrue();
+            reopened.close();
         }
     }
 
     @Test
-    void D4_aRolledBackJournalIsForgetful() throws IOException {
+    void D4_rolledBackWalMarksReplicaAsRecovering() throws IOException {
         Storage storage = open(dir);
-        storage.save(append(1, entries(1, 10, 1)));
-        Path old = killed();
+        storage.save(saveEntries(1, entries(1, 10, 1)));
+        Path old = copyAsIfKilled();
         storage.save(List.of(new Save(1, new HardState(2, 3), null, entries(11, 12, 2), null)));
         storage.close();
         Files.copy(dir.resolve("promises"), old.resolve("promises"), StandardCopyOption.REPLACE_EXISTING);
@@ -149,18 +151,18 @@ class DiskDamageTest extends DiskFixture {
     }
 
     @Test
-    void D4_lostEntriesAreSeenByTheMarkWhereNoPromiseWasLost() throws IOException {
+    void D4_durableMarkDetectsLostEntriesWhenHardStateIsUnchanged() throws IOException {
         Storage storage = open(dir);
-        storage.save(append(1, entries(1, 10, 1)));
-        Path old = killed();
-        storage.save(append(1, entries(11, 12, 1)));
+        storage.save(saveEntries(1, entries(1, 10, 1)));
+        Path old = copyAsIfKilled();
+        storage.save(saveEntries(1, entries(11, 12, 1)));
         storage.close();
         Files.copy(dir.resolve("mark"), old.resolve("mark"), StandardCopyOption.REPLACE_EXISTING);
         assertThat(open(old).restore(1).recovering()).isTrue();
     }
 
-    private static void delete(Path folder) throws IOException {
-        try (Stream<Path> files = Files.list(folder)) {
+    private static void deleteFilesIn(Path directory) throws IOException {
+        try (Stream<Path> files = Files.list(directory)) {
             for (Path file : files.toList()) {
                 Files.delete(file);
             }
@@ -168,38 +170,38 @@ class DiskDamageTest extends DiskFixture {
     }
 
     @Test
-    void D4_aWipedJournalOrDirectoryIsForgetful() throws IOException {
+    void D4_deletedWalOrTablesMarkReplicaAsRecovering() throws IOException {
         Storage storage = open(dir);
         long incarnation = storage.incarnation();
-        storage.save(promise(1, 2, 3));
-        storage.save(append(1, entries(1, 10, 2)));
-        apply(storage, 1, 7, 2);
+        storage.save(saveHardState(1, 2, 3));
+        storage.save(saveEntries(1, entries(1, 10, 2)));
+        applyUpTo(storage, 1, 7, 2);
         storage.close();
-        Path copy = killed();
-        delete(copy.resolve("journal"));
-        Storage again = open(copy);
-        assertThat(again.restore(1))
+        Path copy = copyAsIfKilled();
+        deleteFilesIn(copy.resolve("journal"));
+        Storage reopened = open(copy);
+        assertThat(reopened.restore(1))
                 .isEqualTo(new RestoredState(new HardState(2, 3), new LogStart(7, 2), List.of(), true));
-        again.close();
-        delete(copy.resolve("journal"));
-        delete(copy.resolve("env"));
-        again = open(copy);
-        assertThat(again.restore(1))
+        reopened.close();
+        deleteFilesIn(copy.resolve("journal"));
+        deleteFilesIn(copy.resolve("env"));
+        reopened = open(copy);
+        assertThat(reopened.restore(1))
                 .isEqualTo(new RestoredState(new HardState(2, 3), LogStart.INITIAL, List.of(), true));
-        assertThat(again.incarnation()).isEqualTo(incarnation);
+        assertThat(reopened.incarnation()).isEqualTo(incarnation);
     }
 
     @Test
-    void D4_tablesThatAreLostComeBackFromAJournalThatHasAll() throws IOException {
+    void D4_lostTablesAreRestoredFromCompleteWal() throws IOException {
         Storage storage = open(dir);
-        storage.save(promise(1, 2, 3));
-        storage.save(append(1, entries(1, 10, 2)));
-        apply(storage, 1, 7, 2);
+        storage.save(saveHardState(1, 2, 3));
+        storage.save(saveEntries(1, entries(1, 10, 2)));
+        applyUpTo(storage, 1, 7, 2);
         storage.close();
-        delete(dir.resolve("env"));
+        deleteFilesIn(dir.resolve("env"));
         RestoredState restored = open(dir).restore(1);
         assertThat(restored.recovering()).isFalse();
-        assertThat(log(restored)).isEqualTo(log(entries(1, 10, 2)));
+        assertThat(describeLog(restored)).isEqualTo(describeLog(entries(1, 10, 2)));
     }
 
     /**
@@ -207,63 +209,63 @@ class DiskDamageTest extends DiskFixture {
      * segments that held this group's entries.
      */
     @Test
-    void D4_aLostStateIsNoticedAlsoWhereTheJournalHasNoEntriesOfTheGroup() throws IOException {
+    void D4_lostTablesAreDetectedWhenWalHasNoEntriesOfTheGroup() throws IOException {
         Storage quiet = open(dir);
         quiet.save(List.of(new Save(2, new HardState(4, 1), null, entries(1, 60, 4), null)));
-        apply(quiet, 2, 60, 4);
+        applyUpTo(quiet, 2, 60, 4);
         flush(quiet);
         quiet.close();
-        fill(1);
-        fill(ENTRIES);
-        Storage whole = open(dir);
-        assertThat(whole.restore(2))
+        writeLargeEntries(1);
+        writeLargeEntries(ENTRIES);
+        Storage intact = open(dir);
+        assertThat(intact.restore(2))
                 .isEqualTo(new RestoredState(new HardState(4, 1), new LogStart(60, 4), List.of(), false, 0, 60));
-        whole.close();
-        delete(dir.resolve("env"));
+        intact.close();
+        deleteFilesIn(dir.resolve("env"));
         assertThat(open(dir).restore(2).recovering()).isTrue();
     }
 
     @Test
-    void D4_D10_damageThatWasDealtWithIsNotFoundAgain() throws IOException {
-        write();
-        flip(journal(dir), journalEnd(journal(dir)) / 2);
+    void D4_D10_repairedCorruptionIsNotDetectedAgainOnRestart() throws IOException {
+        writeBatches();
+        flipBit(firstWalSegment(dir), findWalEnd(firstWalSegment(dir)) / 2);
         Storage storage = open(dir);
         assertThat(storage.restore(1).recovering()).isTrue();
         storage.markRecovered(1);
         storage.markRecovered(2);
-        storage.save(append(1, entries(1, 9, 31)));
+        storage.save(saveEntries(1, entries(1, 9, 31)));
         storage.close();
-        Storage again = open(dir);
-        assertThat(again.restore(1).recovering()).isFalse();
-        assertThat(again.restore(2).recovering()).isFalse();
-        assertThat(log(again.restore(1))).isEqualTo(log(entries(1, 9, 31)));
+        Storage reopened = open(dir);
+        assertThat(reopened.restore(1).recovering()).isFalse();
+        assertThat(reopened.restore(2).recovering()).isFalse();
+        assertThat(describeLog(reopened.restore(1))).isEqualTo(describeLog(entries(1, 9, 31)));
     }
 
     @Test
-    void D4_crashBetweenJournalAndFenceIsNoLoss() throws IOException {
+    void D4_crashBetweenWalAndHardStateFileWritesLosesNothing() throws IOException {
         Storage storage = open(dir);
-        storage.save(promise(1, 1, 1));
-        byte[] oldFence = Files.readAllBytes(dir.resolve("promises"));
-        storage.save(promise(1, 2, 3));
+        storage.save(saveHardState(1, 1, 1));
+        byte[] oldHardState = Files.readAllBytes(dir.resolve("promises"));
+        storage.save(saveHardState(1, 2, 3));
         storage.close();
-        Files.write(dir.resolve("promises"), oldFence);
+        Files.write(dir.resolve("promises"), oldHardState);
         for (int pass = 0; pass < 2; pass++) {
-            Storage again = open(dir);
-            assertThat(again.restore(1).hardState()).isEqualTo(new HardState(2, 3));
-            assertThat(again.restore(1).recovering()).isFalse();
-            again.close();
+            Storage reopened = open(dir);
+            assertThat(reopened.restore(1).hardState()).isEqualTo(new HardState(2, 3));
+            assertThat(reopened.restore(1).recovering()).isFalse();
+            reopened.close();
         }
     }
 
     @Test
-    void D4_oneUnreadableSlotOfTheFenceIsSurvived() throws IOException {
+    void D4_hardStateSurvivesOneCorruptSlot() throws IOException {
         for (int slot = 0; slot < 2; slot++) {
             Path at = temp.resolve("slot" + slot);
             Storage storage = open(at);
-            storage.save(promise(1, 1, 1));
-            storage.save(promise(1, 2, 3));
+            storage.save(saveHardState(1, 1, 1));
+            storage.save(saveHardState(1, 2, 3));
             storage.close();
-            flip(at.resolve("promises"), (long) slot * FileMetadataStore.SLOT_BYTES + 20);
+            flipBit(at.resolve("promises"), (long) slot * FileMetadataStore.SLOT_BYTES + 20);
             RestoredState restored = open(at).restore(1);
             assertThat(restored.hardState()).isEqualTo(new HardState(2, 3));
             assertThat(restored.recovering()).isFalse();
@@ -271,13 +273,13 @@ class DiskDamageTest extends DiskFixture {
     }
 
     @Test
-    void D4_unreadableFenceIsRefused() throws IOException {
+    void D4_unreadableHardStateFilePreventsStartup() throws IOException {
         Storage storage = open(dir);
-        storage.save(promise(1, 2, 3));
+        storage.save(saveHardState(1, 2, 3));
         storage.close();
-        Path copy = killed();
-        flip(dir.resolve("promises"), 20);
-        flip(dir.resolve("promises"), FileMetadataStore.SLOT_BYTES + 20);
+        Path copy = copyAsIfKilled();
+        flipBit(dir.resolve("promises"), 20);
+        flipBit(dir.resolve("promises"), FileMetadataStore.SLOT_BYTES + 20);
         assertThatThrownBy(() -> open(dir))
                 .isInstanceOf(StorageException.class)
                 .hasMessageContaining("promises is damaged or missing")
@@ -292,49 +294,49 @@ class DiskDamageTest extends DiskFixture {
      * corruption is found.
      */
     @Test
-    void D4_damageUnderARunningNodeIsNotTakenForTheEndOfTheJournal() throws IOException {
+    void D4_corruptionAtRuntimeIsNotMistakenForEndOfWal() throws IOException {
         StorageConfig small = new StorageConfig(8 << 20, 0, 1_000, 64, 256 << 10);
-        Storage storage = Storage.open(dir, StorageContract.DELHI, small);
+        Storage storage = Storage.open(dir, StorageContract.DELHI_IDENTITY, small);
         opened.add(storage);
-        storage.save(promise(1, 1, 1));
+        storage.save(saveHardState(1, 1, 1));
         byte[] command = new byte[50_000];
         Arrays.fill(command, (byte) 7);
-        storage.save(append(1, List.of(Entry.command(1, 1, command))));
-        flip(journal(dir), 1_000);
+        storage.save(saveEntries(1, List.of(Entry.command(1, 1, command))));
+        flipBit(firstWalSegment(dir), 1_000);
         assertThatThrownBy(() -> {
                     for (long index = 2; index < 100; index++) {
-                        storage.save(append(1, List.of(Entry.command(index, 1, command))));
-                        apply(storage, 2, index, 1);
+                        storage.save(saveEntries(1, List.of(Entry.command(index, 1, command))));
+                        applyUpTo(storage, 2, index, 1);
                     }
                 })
                 .isInstanceOf(StorageException.class)
                 .hasMessageContaining(dir.resolve("journal") + " is damaged; start the node again");
         storage.close();
-        try (Storage again = Storage.open(dir, StorageContract.DELHI, small)) {
-            assertThat(again.restore(1).recovering()).isTrue();
+        try (Storage reopened = Storage.open(dir, StorageContract.DELHI_IDENTITY, small)) {
+            assertThat(reopened.restore(1).recovering()).isTrue();
         }
     }
 
     /** A node that lost track of its replicas would recreate them from scratch and could vote twice. */
     @Test
-    void D11_aFactThatIsDamagedOrLostComesFromItsCopy() throws IOException {
+    void D11_corruptOrMissingMetadataIsRestoredFromItsCopy() throws IOException {
         Storage storage = open(dir);
-        storage.facts().put("map", bytes("news"));
+        storage.metadata().put("map", bytes("news"));
         for (String file : List.of("map", "map.copy")) {
-            for (int damage = 0; damage < 3; damage++) {
+            for (int corruption = 0; corruption < 3; corruption++) {
                 Path path = dir.resolve(file);
-                switch (damage) {
-                    case 0 -> flip(path, 5);
+                switch (corruption) {
+                    case 0 -> flipBit(path, 5);
                     case 1 -> Files.write(path, new byte[0]);
                     default -> Files.delete(path);
                 }
-                assertThat(storage.facts().get("map")).as(file).isEqualTo(bytes("news"));
+                assertThat(storage.metadata().get("map")).as(file).isEqualTo(bytes("news"));
                 assertThat(path).hasSameBinaryContentAs(dir.resolve(file.equals("map") ? "map.copy" : "map"));
             }
         }
-        flip(dir.resolve("map"), 5);
+        flipBit(dir.resolve("map"), 5);
         Files.delete(dir.resolve("map.copy"));
-        assertThatThrownBy(() -> storage.facts().get("map"))
+        assertThatThrownBy(() -> storage.metadata().get("map"))
                 .isInstanceOf(StorageException.class)
                 .hasMessageContaining(dir.resolve("map") + " is damaged or missing")
                 .hasMessageContaining("'kvctl node replace delhi'");
@@ -346,24 +348,24 @@ class DiskDamageTest extends DiskFixture {
      * Saves 1 MiB entries and applies all but the last, so that the write-ahead log no longer contains the first
      * entries.
      */
-    private void fill() {
-        fill(1);
+    private void writeLargeEntries() {
+        writeLargeEntries(1);
     }
 
-    private void fill(long first) {
+    private void writeLargeEntries(long first) {
         Storage storage = open(dir);
         storage.restore(1);
         storage.restore(2);
-        storage.save(promise(1, 4, 1));
+        storage.save(saveHardState(1, 4, 1));
         for (long index = first; index < first + ENTRIES; index++) {
-            storage.save(append(1, List.of(Entry.command(index, 4, new byte[1 << 20]))));
+            storage.save(saveEntries(1, List.of(Entry.command(index, 4, new byte[1 << 20]))));
             if (index < first + ENTRIES - 1) {
                 long applied = index;
                 storage.applyAtomically(() -> {
                     for (int i = 0; i < ROWS / ENTRIES; i++) {
                         storage.tables(1).table("rows").put(bytes("key" + applied + "." + i), new byte[1000]);
                     }
-                    storage.tables(1).applied(applied, 4);
+                    storage.tables(1).setLastApplied(applied, 4);
                 });
                 flush(storage);
             }
@@ -372,9 +374,9 @@ class DiskDamageTest extends DiskFixture {
     }
 
     @Test
-    void D5_aDamagedPageIsRefusedAndTheNodeCopiesFromTheOthers() throws IOException {
-        fill();
-        flip(lastFile(dir), 30_000);
+    void D5_corruptPageFailsAndReplicaIsRecoveringAfterRepair() throws IOException {
+        writeLargeEntries();
+        flipBit(lastXodusFile(dir), 30_000);
         assertThatThrownBy(() -> {
                     Storage storage = open(dir);
                     storage.tables(1).table("rows").scan(new byte[0], (key, value) -> true);
@@ -392,31 +394,31 @@ class DiskDamageTest extends DiskFixture {
     }
 
     @Test
-    void D5_damagedTableIsNeverServed() throws IOException {
+    void D5_corruptTableIsNeverServed() throws IOException {
         Storage storage = open(dir);
-        storage.save(append(1, entries(1, 1, 3)));
+        storage.save(saveEntries(1, entries(1, 1, 3)));
         storage.applyAtomically(() -> {
             for (int i = 0; i < 100_000; i++) {
                 storage.tables(1).table("rows").put(bytes("key" + i), new byte[100]);
             }
-            storage.tables(1).applied(1, 3);
+            storage.tables(1).setLastApplied(1, 3);
         });
         storage.close();
         Path first = dir.resolve("env/00000000000.xd");
-        flip(first, 3 << 20);
-        Storage again = open(dir);
-        assertThat(again.restore(1).entries()).hasSize(1);
+        flipBit(first, 3 << 20);
+        Storage reopened = open(dir);
+        assertThat(reopened.restore(1).entries()).hasSize(1);
         int[] rows = {0};
-        assertThatThrownBy(() -> again.tables(1).table("rows").scan(new byte[0], (key, value) -> ++rows[0] > 0))
+        assertThatThrownBy(() -> reopened.tables(1).table("rows").scan(new byte[0], (key, value) -> ++rows[0] > 0))
                 .isInstanceOf(StorageException.class)
                 .hasMessageContaining(first + " is damaged near byte " + (3 << 20));
         assertThat(rows[0]).isLessThan(100_000);
-        assertThatThrownBy(() -> again.tables(1)).isInstanceOf(StorageException.class);
-        again.close();
+        assertThatThrownBy(() -> reopened.tables(1)).isInstanceOf(StorageException.class);
+        reopened.close();
         assertThatThrownBy(() -> open(dir))
                 .as("it does not serve again until it is read once more")
                 .hasMessageContaining(first + " is damaged near byte " + (3 << 20));
-        flip(first, 3 << 20);
+        flipBit(first, 3 << 20);
         assertThat(open(dir).restore(1).recovering()).isFalse();
     }
 
@@ -424,27 +426,27 @@ class DiskDamageTest extends DiskFixture {
      * Asserts that the data is complete, or the replica is marked as recovering, or the storage fails with a one-line
      * message.
      */
-    private void assertNotTakenForHealthy(Path at, String what) {
+    private void assertIntactOrLossDetected(Path dataDir, String description) {
         try {
-            Storage storage = open(at);
+            Storage storage = open(dataDir);
             RestoredState restored = storage.restore(1);
             int[] rows = {0};
             storage.tables(1).table("rows").scan(new byte[0], (key, value) -> ++rows[0] > 0);
             long last = restored.logStart().index() + restored.entries().size();
             long applied = storage.tables(1).lastApplied();
-            boolean whole =
+            boolean intact =
                     last == ENTRIES && restored.logStart().index() <= applied && rows[0] == applied * (ROWS / ENTRIES);
-            assertThat(whole || restored.recovering()).as(what).isTrue();
-            assertThat(restored.hardState()).as(what).isEqualTo(new HardState(4, 1));
+            assertThat(intact || restored.recovering()).as(description).isTrue();
+            assertThat(restored.hardState()).as(description).isEqualTo(new HardState(4, 1));
             storage.close();
         } catch (StorageException e) {
-            assertThat(e.getMessage()).as(what).doesNotContain("\n");
+            assertThat(e.getMessage()).as(description).doesNotContain("\n");
         }
     }
 
     @Test
-    void D5_S8_aDirectoryThatLacksOneOfItsFilesIsNeverTakenForHealthy() throws IOException {
-        fill();
+    void D5_S8_missingFileNeverCausesUndetectedDataLoss() throws IOException {
+        writeLargeEntries();
         List<Path> files;
         try (Stream<Path> all = Files.walk(dir)) {
             files = all.filter(Files::isRegularFile)
@@ -454,28 +456,28 @@ class DiskDamageTest extends DiskFixture {
         }
         assertThat(files).hasSizeGreaterThanOrEqualTo(5);
         for (Path file : files) {
-            Path copy = killed();
+            Path copy = copyAsIfKilled();
             Files.delete(copy.resolve(file));
-            assertNotTakenForHealthy(copy, "without " + file);
+            assertIntactOrLossDetected(copy, "without " + file);
         }
     }
 
     @Test
-    void D5_aBlockOrFileOfAnotherPlaceIsNeverTakenForItsOwn() throws IOException {
-        fill();
-        List<Path> files = new ArrayList<>(lengths(dir).keySet());
+    void D5_misplacedBlockOrFileNeverCausesUndetectedDataLoss() throws IOException {
+        writeLargeEntries();
+        List<Path> files = new ArrayList<>(envFileSizes(dir).keySet());
         files.add(Path.of("journal/0"));
         files.add(Path.of("journal/1"));
         for (int i = 1; i < files.size(); i++) {
-            Path copy = killed();
+            Path copy = copyAsIfKilled();
             Files.copy(copy.resolve(files.get(i - 1)), copy.resolve(files.get(i)), StandardCopyOption.REPLACE_EXISTING);
-            assertNotTakenForHealthy(copy, files.get(i - 1) + " in the place of " + files.get(i));
+            assertIntactOrLossDetected(copy, files.get(i - 1) + " in the place of " + files.get(i));
         }
         for (Path file : files) {
             for (int from : new int[] {0, 4_096, 70_000}) {
-                Path copy = killed();
-                copyBlock(copy.resolve(file), from, from + 2 * Trailer.PAGE_BYTES);
-                assertNotTakenForHealthy(copy, "block of " + file + " at " + from + " in another place, too");
+                Path copy = copyAsIfKilled();
+                copyBlock(copy.resolve(file), from, from + 2 * FileTrailer.PAGE_BYTES);
+                assertIntactOrLossDetected(copy, "block of " + file + " at " + from + " in another place, too");
             }
         }
     }

@@ -13,9 +13,9 @@ import kvctl.raft.Entry;
  * record starts with a CRC32C that also covers its key, so a record found under the wrong key is detected as corrupt
  * (HAZARDS D5). Not thread-safe.
  */
-final class Records {
+final class RecordCodec {
     /** The size of the header that precedes the command in an encoded log entry: CRC32C, kind and term. */
-    static final int LOG_HEADER = 13;
+    static final int ENTRY_HEADER_BYTES = 13;
 
     private static final VarHandle LONG = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
     private static final VarHandle INT = MethodHandles.byteArrayViewVarHandle(int[].class, ByteOrder.BIG_ENDIAN);
@@ -23,23 +23,23 @@ final class Records {
     private final CRC32C crc = new CRC32C();
     private final byte[] scratch = new byte[8];
 
-    static byte[] indexKey(long index) {
+    static byte[] encodeIndexKey(long index) {
         byte[] key = new byte[8];
         LONG.set(key, 0, index);
         return key;
     }
 
-    static long index(byte[] indexKey) {
+    static long decodeIndexKey(byte[] indexKey) {
         return (long) LONG.get(indexKey, 0);
     }
 
     /** Encodes a log entry as the value of a table row. */
-    byte[] log(Entry entry) {
-        byte[] value = new byte[LOG_HEADER + entry.command().length];
+    byte[] encodeEntry(Entry entry) {
+        byte[] value = new byte[ENTRY_HEADER_BYTES + entry.command().length];
         value[4] = (byte) entry.kind().code();
         LONG.set(value, 5, entry.term());
-        System.arraycopy(entry.command(), 0, value, LOG_HEADER, entry.command().length);
-        INT.set(value, 0, crc(entry.index(), value, 4));
+        System.arraycopy(entry.command(), 0, value, ENTRY_HEADER_BYTES, entry.command().length);
+        INT.set(value, 0, computeCrc(entry.index(), value, 4));
         return value;
     }
 
@@ -48,23 +48,24 @@ final class Records {
      *
      * @return the entry, or null if the record is corrupt
      */
-    Entry log(long index, byte[] value) {
-        if (value.length < LOG_HEADER || (int) INT.get(value, 0) != crc(index, value, 4)) {
+    Entry decodeEntry(long index, byte[] value) {
+        if (value.length < ENTRY_HEADER_BYTES || (int) INT.get(value, 0) != computeCrc(index, value, 4)) {
             return null;
         }
         Entry.Kind kind = Entry.Kind.fromCode(value[4]);
-        return new Entry(index, (long) LONG.get(value, 5), kind, Arrays.copyOfRange(value, LOG_HEADER, value.length));
+        return new Entry(
+                index, (long) LONG.get(value, 5), kind, Arrays.copyOfRange(value, ENTRY_HEADER_BYTES, value.length));
     }
 
     /** Returns the key of a group's metadata row of the given type. */
-    static byte[] groupKey(byte sort, int groupId) {
+    static byte[] encodeGroupKey(byte rowType, int groupId) {
         byte[] key = new byte[5];
-        key[0] = sort;
+        key[0] = rowType;
         INT.set(key, 1, groupId);
         return key;
     }
 
-    static int groupId(byte[] groupKey) {
+    static int decodeGroupId(byte[] groupKey) {
         return (int) INT.get(groupKey, 1);
     }
 
@@ -72,18 +73,18 @@ final class Records {
      * Encodes numbers as a record. The CRC32C also covers {@code ownerId}, the id of the group that the numbers
      * describe.
      */
-    byte[] numbers(long about, long... numbers) {
+    byte[] encodeLongs(long ownerId, long... numbers) {
         byte[] value = new byte[4 + 8 * numbers.length];
         for (int i = 0; i < numbers.length; i++) {
             LONG.set(value, 4 + 8 * i, numbers[i]);
         }
-        INT.set(value, 0, crc(about, value, 4));
+        INT.set(value, 0, computeCrc(ownerId, value, 4));
         return value;
     }
 
     /** Decodes a record of {@code count} numbers. Returns null if the record is corrupt. */
-    long[] numbers(long about, int count, byte[] value) {
-        if (value.length != 4 + 8 * count || (int) INT.get(value, 0) != crc(about, value, 4)) {
+    long[] decodeLongs(long ownerId, int count, byte[] value) {
+        if (value.length != 4 + 8 * count || (int) INT.get(value, 0) != computeCrc(ownerId, value, 4)) {
             return null;
         }
         long[] numbers = new long[count];
@@ -94,20 +95,20 @@ final class Records {
     }
 
     /** Encodes a byte array as a record by prepending a CRC32C. */
-    byte[] bytes(byte[] bytes) {
+    byte[] encodeBytes(byte[] bytes) {
         byte[] value = new byte[4 + bytes.length];
         System.arraycopy(bytes, 0, value, 4, bytes.length);
-        INT.set(value, 0, crc(0, value, 4));
+        INT.set(value, 0, computeCrc(0, value, 4));
         return value;
     }
 
     /** Returns the payload of a record created by {@link #encodeBytes}, or null if the record is corrupt. */
-    byte[] bytesOf(byte[] value) {
-        boolean isSound = value.length >= 4 && (int) INT.get(value, 0) == crc(0, value, 4);
-        return isSound ? Arrays.copyOfRange(value, 4, value.length) : null;
+    byte[] decodeBytes(byte[] value) {
+        boolean isValid = value.length >= 4 && (int) INT.get(value, 0) == computeCrc(0, value, 4);
+        return isValid ? Arrays.copyOfRange(value, 4, value.length) : null;
     }
 
-    byte[] identity(Identity identity, long incarnation) {
+    byte[] encodeIdentity(StorageIdentity identity, long incarnation) {
         byte[] cluster = identity.clusterId().getBytes(StandardCharsets.UTF_8);
         byte[] name = identity.nodeName().getBytes(StandardCharsets.UTF_8);
         byte[] value = new byte[4 + 4 + 4 + 8 + 4 + cluster.length + name.length];
@@ -117,7 +118,7 @@ final class Records {
         INT.set(value, 20, cluster.length);
         System.arraycopy(cluster, 0, value, 24, cluster.length);
         System.arraycopy(name, 0, value, 24 + cluster.length, name.length);
-        INT.set(value, 0, crc(0, value, 4));
+        INT.set(value, 0, computeCrc(0, value, 4));
         return value;
     }
 
@@ -126,33 +127,34 @@ final class Records {
      *
      * @throws StorageException if the record is corrupt, or its format is too new or too old
      */
-    void checkFormat(byte[] value, String where, String remedy) {
-        int format = value.length < 8 || (int) INT.get(value, 0) != crc(0, value, 4) ? 0 : (int) INT.get(value, 4);
+    void checkFormat(byte[] value, String location, String remedy) {
+        int format =
+                value.length < 8 || (int) INT.get(value, 0) != computeCrc(0, value, 4) ? 0 : (int) INT.get(value, 4);
         if (format == 0) {
-            throw new StorageException("the identity in " + where + " is damaged" + remedy);
+            throw new StorageException("the identity in " + location + " is damaged" + remedy);
         }
-        HardStateFile.checkFormat(format, where);
+        HardStateFile.checkFormat(format, location);
     }
 
-    int format(byte[] identityRecord) {
+    int decodeFormat(byte[] identityRecord) {
         return (int) INT.get(identityRecord, 4);
     }
 
-    Identity identity(byte[] value) {
+    StorageIdentity decodeIdentity(byte[] value) {
         int length = (int) INT.get(value, 20);
-        return new Identity(
+        return new StorageIdentity(
                 new String(value, 24, length, StandardCharsets.UTF_8),
                 new String(value, 24 + length, value.length - 24 - length, StandardCharsets.UTF_8),
                 (int) INT.get(value, 8));
     }
 
-    long incarnation(byte[] identityRecord) {
+    long decodeIncarnation(byte[] identityRecord) {
         return (long) LONG.get(identityRecord, 12);
     }
 
     /** Computes the CRC32C of {@code ownerId} followed by the bytes from offset {@code from} to the end. */
-    int crc(long about, byte[] bytes, int from) {
-        LONG.set(scratch, 0, about);
+    int computeCrc(long ownerId, byte[] bytes, int from) {
+        LONG.set(scratch, 0, ownerId);
         crc.reset();
         crc.update(scratch, 0, 8);
         crc.update(bytes, from, bytes.length - from);

@@ -9,15 +9,15 @@ import kvctl.raft.Store.Save;
 /**
  * A child process that holds a storage open, for tests that need another process to lock a directory or to be killed.
  */
-final class Child {
-    private Child() {}
+final class StorageChildProcess {
+    private StorageChildProcess() {}
 
     /** Saves entries until the process is killed, and prints the index of each entry once it is durable. */
     public static void main(String[] args) {
-        Thread leash = new Thread(Child::endWithParent, "leash");
-        leash.setDaemon(true);
-        leash.start();
-        Storage storage = Storage.open(Path.of(args[0]), StorageContract.DELHI, StorageConfig.DEFAULT);
+        Thread parentWatcher = new Thread(StorageChildProcess::exitWithParent, "leash");
+        parentWatcher.setDaemon(true);
+        parentWatcher.start();
+        Storage storage = Storage.open(Path.of(args[0]), StorageContract.DELHI_IDENTITY, StorageConfig.DEFAULT);
         System.out.println("ready");
         long last = storage.restore(1).entries().size();
         for (long index = last + 1; true; index++) {
@@ -25,14 +25,14 @@ final class Child {
             storage.save(List.of(new Save(1, null, null, StorageContract.entries(index, index, 1), null)));
             System.out.println(index);
             storage.applyAtomically(() -> {
-                storage.tables(1).table("rows").put(StorageContract.bytes("last"), Records.indexKey(applied));
-                storage.tables(1).applied(applied, 1);
+                storage.tables(1).table("rows").put(StorageContract.bytes("last"), RecordCodec.encodeIndexKey(applied));
+                storage.tables(1).setLastApplied(applied, 1);
             });
         }
     }
 
     /** Exits when the parent process closes standard input, so that a killed test does not leave an orphan process. */
-    private static void endWithParent() {
+    private static void exitWithParent() {
         try {
             while (System.in.read() >= 0) {
                 // The parent never sends anything; wait for end of input.
@@ -47,14 +47,14 @@ final class Child {
      * Starts the child process. Its output is redirected to a file, so that it can be read after the process is killed.
      */
     static Process start(Path dir, Path output) throws IOException {
-        return java(Child.class, "-Xmx64m", dir.toString())
+        return jvmProcessBuilder(StorageChildProcess.class, "-Xmx64m", dir.toString())
                 .redirectOutput(output.toFile())
                 .redirectError(ProcessBuilder.Redirect.DISCARD)
                 .start();
     }
 
     /** Returns a builder for a JVM that runs {@code main} on the class path of the tests and exits when it runs out of memory. */
-    static ProcessBuilder java(Class<?> main, String heapFlag, String... args) {
+    static ProcessBuilder jvmProcessBuilder(Class<?> main, String heapFlag, String... args) {
         List<String> command = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 heapFlag,

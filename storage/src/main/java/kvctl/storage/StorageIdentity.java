@@ -10,8 +10,8 @@ import java.util.Objects;
  * @param nodeName the free-form name of the node
  * @param nodeId the id of the node, starting at 1
  */
-public record Identity(String clusterId, String nodeName, int nodeId) {
-    public Identity {
+public record StorageIdentity(String clusterId, String nodeName, int nodeId) {
+    public StorageIdentity {
         Objects.requireNonNull(clusterId);
         Objects.requireNonNull(nodeName);
     }
@@ -21,10 +21,10 @@ public record Identity(String clusterId, String nodeName, int nodeId) {
      *
      * @throws StorageException if the data belongs to a different node or cluster
      */
-    void checkIs(Identity expected, String where) {
+    void checkMatches(StorageIdentity expected, String location) {
         if (!equals(expected)) {
             throw new StorageException(
-                    where + " belongs to " + this + ", not to " + expected + "; choose another directory");
+                    location + " belongs to " + this + ", not to " + expected + "; choose another directory");
         }
     }
 

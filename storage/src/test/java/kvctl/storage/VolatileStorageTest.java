@@ -1,9 +1,9 @@
 package kvctl.storage;
 
-import static kvctl.storage.StorageContract.DELHI;
-import static kvctl.storage.StorageContract.append;
+import static kvctl.storage.StorageContract.DELHI_IDENTITY;
 import static kvctl.storage.StorageContract.bytes;
 import static kvctl.storage.StorageContract.entries;
+import static kvctl.storage.StorageContract.saveEntries;
 import static kvctl.storage.StorageContract.text;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests storage that has its logs and tables in memory and only its hard state and metadata on disk: what survives a
  * restart, and how free memory is reported.
  */
-class ForgetfulStorageTest {
+class VolatileStorageTest {
     private static final long MAX_BYTES = 1 << 20;
 
     @TempDir
@@ -35,7 +35,7 @@ class ForgetfulStorageTest {
         if (storage != null) {
             storage.close();
         }
-        storage = Storage.openForgetful(dir, DELHI, StorageConfig.DEFAULT, MAX_BYTES, DiskFaults.NONE);
+        storage = Storage.openVolatile(dir, DELHI_IDENTITY, StorageConfig.DEFAULT, MAX_BYTES, DiskFaults.NONE);
         return storage;
     }
 
@@ -45,19 +45,19 @@ class ForgetfulStorageTest {
     }
 
     @Test
-    void D4_everyStartRemembersThePromisesAndNothingElse() {
+    void D4_onlyHardStateAndMetadataSurviveRestart() {
         long incarnation = open().incarnation();
         assertThat(storage.restore(1)).as("a new replica votes").isEqualTo(RestoredState.EMPTY);
         storage.save(List.of(
                 new Save(1, new HardState(3, 2), null, entries(1, 5, 3), null),
                 new Save(2, new HardState(1, 1), null, List.of(), null)));
         put("a", "1");
-        storage.facts().put("map", bytes("news"));
+        storage.metadata().put("map", bytes("news"));
         for (int start = 1; start <= 3; start++) {
             open();
             assertThat(storage.incarnation()).isEqualTo(incarnation);
-            assertThat(text(storage.facts().get("map"))).isEqualTo("news");
-            assertThat(storage.groups()).containsExactly(1, 2);
+            assertThat(text(storage.metadata().get("map"))).isEqualTo("news");
+            assertThat(storage.groupIds()).containsExactly(1, 2);
             RestoredState restored = storage.restore(1);
             assertThat(restored.hardState()).isEqualTo(new HardState(3, 2));
             assertThat(restored.entries()).isEmpty();
@@ -66,26 +66,26 @@ class ForgetfulStorageTest {
             assertThat(storage.restore(3).recovering()).as("never promised").isFalse();
             assertThat(storage.tables(1).table("rows").get(bytes("a"))).isNull();
             storage.markRecovered(1);
-            storage.save(append(1, entries(1, 5, 3)));
-            assertThat(storage.isForgetful(1)).as("until the next start").isFalse();
+            storage.save(saveEntries(1, entries(1, 5, 3)));
+            assertThat(storage.isRecovering(1)).as("until the next start").isFalse();
         }
     }
 
     /** In-memory storage has no write-ahead log with a second copy of the vote, so both slots must contain it. */
     @Test
-    void D4_aDamagedSlotTakesNoVoteWithIt() throws IOException {
+    void D4_voteSurvivesOneCorruptHardStateSlot() throws IOException {
         open();
         for (int term = 1; term <= 4; term++) {
             HardState vote = new HardState(term, term % 3 + 1);
             storage.save(List.of(new Save(1, vote, null, List.of(), null)));
             storage.close();
-            DiskFixture.flip(dir.resolve("promises"), term % 2 * FileMetadataStore.SLOT_BYTES + 20);
+            DiskFixture.flipBit(dir.resolve("promises"), term % 2 * FileMetadataStore.SLOT_BYTES + 20);
             assertThat(open().restore(1).hardState()).isEqualTo(vote);
         }
     }
 
     @Test
-    void D12_whatIsLeftOfTheMemoryIsKnownAndComesBack() {
+    void D12_freeBytesTracksMemoryUsedAndReleased() {
         open();
         long before = storage.freeBytes();
         assertThat(before).isBetween(MAX_BYTES - 1000, MAX_BYTES);
@@ -100,30 +100,30 @@ class ForgetfulStorageTest {
 
     /** Raft already holds the log in memory, so the storage does not store another copy. */
     @Test
-    void theLogTakesNoMemoryASecondTime() {
+    void savedLogEntriesDoNotUseTheMemoryBudget() {
         open();
-        storage.save(append(1, List.of(kvctl.raft.Entry.command(1, 1, new byte[1 << 19]))));
+        storage.save(saveEntries(1, List.of(kvctl.raft.Entry.command(1, 1, new byte[1 << 19]))));
         assertThat(storage.freeBytes()).isGreaterThan(MAX_BYTES - 1000);
     }
 
     @Test
-    void D8_aPromiseThatCanNotBeWrittenIsNotMade() {
+    void D8_saveFailsIfHardStateCannotBeWritten() {
         boolean[] broken = new boolean[1];
-        storage = Storage.openForgetful(dir, DELHI, StorageConfig.DEFAULT, MAX_BYTES, call -> {
+        storage = Storage.openVolatile(dir, DELHI_IDENTITY, StorageConfig.DEFAULT, MAX_BYTES, call -> {
             if (broken[0]) {
                 throw new IOException("injected EIO");
             }
         });
-        storage.save(append(1, entries(1, 1, 1)));
+        storage.save(saveEntries(1, entries(1, 1, 1)));
         broken[0] = true;
-        storage.save(append(1, entries(2, 2, 1)));
+        storage.save(saveEntries(1, entries(2, 2, 1)));
         assertThatThrownBy(() -> storage.save(List.of(new Save(1, new HardState(7, 1), null, List.of(), null))))
                 .isInstanceOf(StorageException.class)
                 .hasMessageContaining("injected EIO");
     }
 
     @Test
-    void nothingOfADiskIsWritten() {
+    void tablesAreNotWrittenToDisk() {
         open();
         put("a", "1");
         assertThat(Files.exists(dir.resolve("env"))).isFalse();

@@ -21,7 +21,7 @@ import java.util.zip.CRC32C;
  * to the last successful sync or to a later sync that was never acknowledged. Thread-safe for one writer and many
  * readers.
  */
-final class Trailer {
+final class FileTrailer {
     static final int PAGE_BYTES = 64 << 10;
 
     /**
@@ -31,75 +31,75 @@ final class Trailer {
 
     static final int BYTES = 2 * SLOT_BYTES;
 
-    private static final int PAGES = XodusFiles.FILE_BYTES / PAGE_BYTES;
-    private static final int CONTENT_BYTES = 4 + 8 + 8 + 4 + 4 + 4 * PAGES;
+    private static final int PAGES_PER_FILE = XodusLogFiles.FILE_BYTES / PAGE_BYTES;
+    private static final int CONTENT_BYTES = 4 + 8 + 8 + 4 + 4 + 4 * PAGES_PER_FILE;
 
     private final long address;
-    private final AtomicIntegerArray pages = new AtomicIntegerArray(PAGES);
-    private long number;
+    private final AtomicIntegerArray pageChecksums = new AtomicIntegerArray(PAGES_PER_FILE);
+    private long sequenceNumber;
     private int length;
-    private int tail;
+    private int tailChecksum;
 
     /** Creates the trailer of a file that has never been synced. */
-    Trailer(long address) {
+    FileTrailer(long address) {
         this.address = address;
     }
 
     /** Returns the readable trailers of a file, newest first. The list is empty if the file has never been synced. */
-    static List<Trailer> read(Path path, long address) throws IOException {
-        List<Trailer> trailers = new ArrayList<>();
+    static List<FileTrailer> read(Path path, long address) throws IOException {
+        List<FileTrailer> trailers = new ArrayList<>();
         try (RandomAccessFile file = new RandomAccessFile(path.toFile(), "r")) {
             for (int slot = 0; slot < 2; slot++) {
                 byte[] content = new byte[CONTENT_BYTES];
-                file.seek(XodusFiles.FILE_BYTES + (long) slot * SLOT_BYTES);
+                file.seek(XodusLogFiles.FILE_BYTES + (long) slot * SLOT_BYTES);
                 if (file.read(content) == CONTENT_BYTES) {
-                    Trailer trailer = decode(content);
+                    FileTrailer trailer = decode(content);
                     if (trailer != null && trailer.address == address) {
                         trailers.add(trailer);
                     }
                 }
             }
         }
-        trailers.sort(
-                Comparator.comparingLong((Trailer trailer) -> trailer.number).reversed());
+        trailers.sort(Comparator.comparingLong((FileTrailer trailer) -> trailer.sequenceNumber)
+                .reversed());
         return trailers;
     }
 
-    private static Trailer decode(byte[] bytes) {
+    private static FileTrailer decode(byte[] bytes) {
         ByteBuffer content = ByteBuffer.wrap(bytes);
-        if (content.getInt() != sum(bytes, 4, CONTENT_BYTES - 4)) {
+        if (content.getInt() != computeChecksum(bytes, 4, CONTENT_BYTES - 4)) {
             return null;
         }
-        Trailer trailer = new Trailer(content.getLong());
-        trailer.number = content.getLong();
+        FileTrailer trailer = new FileTrailer(content.getLong());
+        trailer.sequenceNumber = content.getLong();
         trailer.length = content.getInt();
-        trailer.tail = content.getInt();
-        for (int page = 0; page < PAGES; page++) {
-            trailer.pages.set(page, content.getInt());
+        trailer.tailChecksum = content.getInt();
+        for (int page = 0; page < PAGES_PER_FILE; page++) {
+            trailer.pageChecksums.set(page, content.getInt());
         }
         return trailer;
     }
 
     /** Writes the next version of the trailer to the file. It becomes durable with the file's next sync. */
-    void write(RandomAccessFile file, int syncedLength, int tailSum) throws IOException {
-        number++;
+    void writeNext(RandomAccessFile file, int syncedLength, int partialPageChecksum) throws IOException {
+        sequenceNumber++;
         length = syncedLength;
-        tail = tailSum;
-        writeAgain(file);
+        tailChecksum = partialPageChecksum;
+        writeCurrent(file);
     }
 
-    void writeAgain(RandomAccessFile file) throws IOException {
+    void writeCurrent(RandomAccessFile file) throws IOException {
         ByteBuffer content = ByteBuffer.allocate(CONTENT_BYTES)
                 .putInt(0)
                 .putLong(address)
-                .putLong(number)
+                .putLong(sequenceNumber)
                 .putInt(length)
-                .putInt(tail);
-        for (int page = 0; page < PAGES; page++) {
-            content.putInt(pages.get(page));
+                .putInt(tailChecksum);
+        for (int page = 0; page < PAGES_PER_FILE; page++) {
+            content.putInt(pageChecksums.get(page));
         }
-        content.putInt(0, sum(content.array(), 4, CONTENT_BYTES - 4));
-        file.seek(XodusFiles.FILE_BYTES + (number & 1) * SLOT_BYTES);
+        content.putInt(0, computeChecksum(content.array(), 4, CONTENT_BYTES - 4));
+        file.seek(XodusLogFiles.FILE_BYTES + (sequenceNumber & 1) * SLOT_BYTES);
         file.write(content.array());
     }
 
@@ -107,56 +107,58 @@ final class Trailer {
      * Returns true if this is the file's first trailer, in which case no sync of the file is known to have succeeded.
      */
     boolean isFirst() {
-        return number == 1;
+        return sequenceNumber == 1;
     }
 
     /** Returns the number of log bytes in the file as of its last sync. */
-    int length() {
+    int syncedLength() {
         return length;
     }
 
     /** Reduces the synced length in memory. The file is updated when the next trailer is written. */
-    void cutAt(int soundLength) {
-        length = soundLength;
+    void truncateTo(int validLength) {
+        length = validLength;
     }
 
     /**
      * Returns the length up to the end of the last page whose checksum matches. All synced pages beyond that length are
      * corrupt.
      */
-    int soundLength(Path path) throws IOException {
-        return Math.min(length, soundPages(path).length() * PAGE_BYTES);
+    int validLength(Path path) throws IOException {
+        return Math.min(length, findValidPages(path).length() * PAGE_BYTES);
     }
 
-    boolean isSound(Path path) throws IOException {
-        return soundPages(path).cardinality() == (length + PAGE_BYTES - 1) / PAGE_BYTES;
+    boolean matchesFile(Path path) throws IOException {
+        return findValidPages(path).cardinality() == (length + PAGE_BYTES - 1) / PAGE_BYTES;
     }
 
-    private BitSet soundPages(Path path) throws IOException {
-        BitSet sound = new BitSet(PAGES);
+    private BitSet findValidPages(Path path) throws IOException {
+        BitSet valid = new BitSet(PAGES_PER_FILE);
         byte[] page = new byte[PAGE_BYTES];
         try (RandomAccessFile file = new RandomAccessFile(path.toFile(), "r")) {
             for (int start = 0; start < Math.min(length, file.length()); start += PAGE_BYTES) {
                 int count = Math.min(PAGE_BYTES, length - start);
-                int expected = count == PAGE_BYTES ? pages.get(start / PAGE_BYTES) : tail;
+                int expected = count == PAGE_BYTES ? pageChecksums.get(start / PAGE_BYTES) : tailChecksum;
                 file.seek(start);
-                sound.set(start / PAGE_BYTES, file.read(page, 0, count) == count && sum(page, 0, count) == expected);
+                valid.set(
+                        start / PAGE_BYTES,
+                        file.read(page, 0, count) == count && computeChecksum(page, 0, count) == expected);
             }
         }
-        return sound;
+        return valid;
     }
 
     /** Returns true if a full page matches its recorded checksum. */
-    boolean matches(int page, byte[] bytes, int offset) {
-        return pages.get(page) == sum(bytes, offset, PAGE_BYTES);
+    boolean matchesPage(int page, byte[] bytes, int offset) {
+        return pageChecksums.get(page) == computeChecksum(bytes, offset, PAGE_BYTES);
     }
 
     /** Records the checksum of a page that has just been filled. */
-    void page(int page, int sum) {
-        pages.set(page, sum);
+    void setPageChecksum(int page, int checksum) {
+        pageChecksums.set(page, checksum);
     }
 
-    static int sum(byte[] bytes, int offset, int length) {
+    static int computeChecksum(byte[] bytes, int offset, int length) {
         CRC32C crc = new CRC32C();
         crc.update(bytes, offset, length);
         return (int) crc.getValue();

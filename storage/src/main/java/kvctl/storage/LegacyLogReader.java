@@ -7,14 +7,14 @@ import kvctl.raft.Entry;
 /**
  * Reads a Raft log of format 2 or 3 from the rows of its table, in index order, and locates corrupt or missing entries.
  */
-final class LogReader implements RowVisitor {
-    private final Records records;
+final class LegacyLogReader implements RowVisitor {
+    private final RecordCodec codec;
     private final long start;
     private final long lastApplied;
     private final List<Entry> entries = new ArrayList<>();
-    private long lastStored;
-    private boolean damagedApplied;
-    private long damagedAt;
+    private long lastReadIndex;
+    private boolean hasCorruptAppliedEntry;
+    private long firstCorruptIndex;
 
     /**
      * Creates a reader for the log of one group.
@@ -22,51 +22,51 @@ final class LogReader implements RowVisitor {
      * @param start rows up to this index are no longer part of the log
      * @param lastApplied entries up to this index have been applied to the state machine
      */
-    LogReader(Records records, long start, long lastApplied) {
-        this.records = records;
+    LegacyLogReader(RecordCodec codec, long start, long lastApplied) {
+        this.codec = codec;
         this.start = start;
         this.lastApplied = lastApplied;
-        this.lastStored = start;
+        this.lastReadIndex = start;
     }
 
     @Override
-    public boolean row(byte[] key, byte[] value) {
-        long index = Records.index(key);
+    public boolean visitRow(byte[] key, byte[] value) {
+        long index = RecordCodec.decodeIndexKey(key);
         if (index <= start) {
             return true;
         }
-        if (index != lastStored + 1) {
-            note(lastStored + 1, index - 1);
+        if (index != lastReadIndex + 1) {
+            recordCorruptRange(lastReadIndex + 1, index - 1);
         }
-        lastStored = index;
-        Entry entry = records.log(index, value);
+        lastReadIndex = index;
+        Entry entry = codec.decodeEntry(index, value);
         if (entry == null) {
-            note(index, index);
-        } else if (damagedAt == 0) {
+            recordCorruptRange(index, index);
+        } else if (firstCorruptIndex == 0) {
             entries.add(entry);
         }
         return true;
     }
 
     /** Records that the entries {@code from} to {@code to} (inclusive) are corrupt or missing. */
-    private void note(long from, long to) {
+    private void recordCorruptRange(long from, long to) {
         if (from <= lastApplied) {
-            damagedApplied = true;
+            hasCorruptAppliedEntry = true;
             entries.clear();
         }
-        if (to > lastApplied && damagedAt == 0) {
-            damagedAt = Math.max(from, lastApplied + 1);
+        if (to > lastApplied && firstCorruptIndex == 0) {
+            firstCorruptIndex = Math.max(from, lastApplied + 1);
         }
     }
 
     /** Returns true if an entry that has already been applied is corrupt or missing. */
-    boolean damagedApplied() {
-        return damagedApplied;
+    boolean hasCorruptAppliedEntry() {
+        return hasCorruptAppliedEntry;
     }
 
     /** Returns the index of the first corrupt or missing entry that has not been applied, or 0 if there is none. */
-    long damagedAt() {
-        return damagedAt;
+    long firstCorruptIndex() {
+        return firstCorruptIndex;
     }
 
     /**
@@ -74,7 +74,7 @@ final class LogReader implements RowVisitor {
      * if {@link #hasCorruptAppliedEntry} is true.
      */
     List<Entry> entries() {
-        if (damagedApplied) {
+        if (hasCorruptAppliedEntry) {
             entries.removeIf(entry -> entry.index() <= lastApplied);
         }
         return entries;

@@ -28,25 +28,25 @@ import kvctl.raft.Store.LogStart;
  * batch also contains its own position, and its checksum includes a salt that is unique to this WAL, so stale data in a
  * recycled file is never mistaken for new data.
  */
-public final class Journal {
+public final class WriteAheadLog {
     /** Receives the records of the write-ahead log during replay, in the order in which they were appended. */
-    interface Reader {
-        default void promise(int groupId, HardState hardState) {}
+    interface ReplayListener {
+        default void onHardState(int groupId, HardState hardState) {}
 
         /**
          * Receives a log entry of a group.
          *
          * @param prevLogTerm the term of the preceding entry
          */
-        default void entry(int groupId, long prevLogTerm, Entry entry, long segment) {}
+        default void onEntry(int groupId, long prevLogTerm, Entry entry, long segment) {}
 
         /** Receives a log start record: the group's log either contains this entry or restarts after it. */
-        default void start(int groupId, LogStart start) {}
+        default void onLogStart(int groupId, LogStart start) {}
 
-        default void forget(int groupId) {}
+        default void onGroupReset(int groupId) {}
 
         /** Signals that data which was once durable is corrupt or missing at this point of the write-ahead log. */
-        default void damage() {}
+        default void onCorruption() {}
     }
 
     /** The size of a batch header: length, CRC32C, position, end of the previous batch, and first needed segment. */
@@ -57,23 +57,23 @@ public final class Journal {
 
     private static final byte[] ZEROS = new byte[1 << 10];
 
-    private static final byte PROMISE = 1;
-    private static final byte START = 2;
-    private static final byte FORGET = 3;
-    private static final byte NOOP = 4;
-    private static final byte COMMAND = 5;
-    private static final byte MEMBERS = 6;
+    private static final byte RECORD_HARD_STATE = 1;
+    private static final byte RECORD_LOG_START = 2;
+    private static final byte RECORD_GROUP_RESET = 3;
+    private static final byte RECORD_NOOP = 4;
+    private static final byte RECORD_COMMAND = 5;
+    private static final byte RECORD_MEMBERS = 6;
 
     /** A batch buffer that has grown beyond this size for large entries is shrunk once batches are small again. */
-    private static final int BUFFER_BYTES = 1 << 20;
+    private static final int MAX_IDLE_BUFFER_BYTES = 1 << 20;
 
     /**
      * The number of fully applied segments that are retained, so that slightly lagging followers can catch up after a
      * restart.
      */
-    private static final int KEPT_SEGMENTS = 1;
+    private static final int RETAINED_SEGMENTS = 1;
 
-    private final Segments files;
+    private final WalSegments files;
     private final Executor worker;
     private final long salt;
     private final CRC32C crc = new CRC32C();
@@ -81,21 +81,21 @@ public final class Journal {
     /** Maps the number of each segment in use to the number of the file that stores it. */
     private final TreeMap<Long, Integer> segments = new TreeMap<>();
 
-    private final Deque<Integer> free = new ArrayDeque<>();
+    private final Deque<Integer> freeFiles = new ArrayDeque<>();
 
     /**
      * Files of released segments. They can be reused only after a batch has recorded that they are no longer needed.
      * Otherwise, if the next batch were torn, the missing segments would look like corruption.
      */
-    private final List<Integer> released = new ArrayList<>();
+    private final List<Integer> releasedFiles = new ArrayList<>();
 
-    private BackgroundTask<Integer> spare;
-    private Runnable head = () -> {};
+    private BackgroundTask<Integer> preallocation;
+    private Runnable preambleWriter = () -> {};
     private ByteBuffer batch = ByteBuffer.allocate(64 << 10).position(HEADER_BYTES);
     private long segment;
     private int offset;
-    private long end;
-    private long needed;
+    private long durablePosition;
+    private long firstNeededSegment;
     private boolean sealed = true;
 
     /**
@@ -104,7 +104,7 @@ public final class Journal {
      * @param salt a checksum salt that no other write-ahead log uses
      * @param worker the executor that preallocates segment files
      */
-    public Journal(Segments files, long salt, Executor worker) {
+    public WriteAheadLog(WalSegments files, long salt, Executor worker) {
         this.files = files;
         this.salt = salt;
         this.worker = worker;
@@ -118,23 +118,24 @@ public final class Journal {
      * @param minPosition if there are no records, the new log starts after this position
      * @return false if data that was durable, and that the state machines may need, is missing
      */
-    boolean read(Reader reader, long after) {
-        byte[] bytes = new byte[files.count() == 0 ? 0 : files.bytes()];
-        for (int file = 0; file < files.count(); file++) {
-            int first = find(bytes, 0, files.read(file, bytes), 0);
-            if (first < 0 || segments.putIfAbsent(position(bytes, first) / files.bytes(), file) != null) {
-                free.add(file);
+    boolean recover(ReplayListener listener, long minPosition) {
+        byte[] bytes = new byte[files.fileCount() == 0 ? 0 : files.segmentBytes()];
+        for (int file = 0; file < files.fileCount(); file++) {
+            int first = findValidBatch(bytes, 0, files.read(file, bytes), 0);
+            if (first < 0
+                    || segments.putIfAbsent(readBatchPosition(bytes, first) / files.segmentBytes(), file) != null) {
+                freeFiles.add(file);
             }
         }
         if (segments.isEmpty()) {
-            needed = after / files.bytes() + 1;
-            begin(needed);
-            end = position();
+            firstNeededSegment = minPosition / files.segmentBytes() + 1;
+            startSegment(firstNeededSegment);
+            durablePosition = writePosition();
             return true;
         }
-        long damagedUpTo = replay(reader, bytes);
-        prepareIfNone();
-        return segments.firstKey() <= needed && damagedUpTo <= needed * files.bytes();
+        long corruptUpTo = replay(listener, bytes);
+        preallocateIfNeeded();
+        return segments.firstKey() <= firstNeededSegment && corruptUpTo <= firstNeededSegment * files.segmentBytes();
     }
 
     /**
@@ -143,27 +144,29 @@ public final class Journal {
      * @param bytes a read buffer of the size of one segment
      * @return the position at which the last corrupt or missing range ends, or 0 if there is none
      */
-    private long replay(Reader reader, byte[] bytes) {
-        long damagedUpTo = 0;
-        end = segments.firstKey() * files.bytes();
+    private long replay(ReplayListener listener, byte[] bytes) {
+        long corruptUpTo = 0;
+        durablePosition = segments.firstKey() * files.segmentBytes();
         for (Map.Entry<Long, Integer> each : segments.entrySet()) {
             segment = each.getKey();
             offset = 0;
             int limit = files.read(each.getValue(), bytes);
-            for (int at = find(bytes, 0, limit, segment); at >= 0; at = find(bytes, offset, limit, segment)) {
-                ByteBuffer found = ByteBuffer.wrap(bytes, at, length(bytes, at));
-                long before = found.getLong(at + 16);
-                if (before > end) {
-                    damagedUpTo = before;
-                    reader.damage();
+            for (int at = findValidBatch(bytes, 0, limit, segment);
+                    at >= 0;
+                    at = findValidBatch(bytes, offset, limit, segment)) {
+                ByteBuffer batchBytes = ByteBuffer.wrap(bytes, at, readBatchLength(bytes, at));
+                long previousEnd = batchBytes.getLong(at + 16);
+                if (previousEnd > durablePosition) {
+                    corruptUpTo = previousEnd;
+                    listener.onCorruption();
                 }
-                needed = Math.max(needed, found.getLong(at + 24));
-                decode(found.position(at + HEADER_BYTES), reader);
-                offset = found.limit();
-                end = position();
+                firstNeededSegment = Math.max(firstNeededSegment, batchBytes.getLong(at + 24));
+                decodeRecords(batchBytes.position(at + HEADER_BYTES), listener);
+                offset = batchBytes.limit();
+                durablePosition = writePosition();
             }
         }
-        return damagedUpTo;
+        return corruptUpTo;
     }
 
     /**
@@ -172,22 +175,23 @@ public final class Journal {
      * @throws StorageException if the log was corrupted after startup, because the corruption must not be mistaken for
      *     the end of the log
      */
-    List<Entry> entries(int groupId, long from) {
-        GroupLog log = new GroupLog();
-        Reader ofGroup = new Reader() {
+    List<Entry> readEntries(int groupId, long from) {
+        GroupLogIndex log = new GroupLogIndex();
+        ReplayListener groupListener = new ReplayListener() {
             @Override
-            public void entry(int id, long prevLogTerm, Entry entry, long in) {
+            public void onEntry(int id, long prevLogTerm, Entry entry, long entrySegment) {
                 if (id == groupId && entry.index() >= from) {
-                    log.read(prevLogTerm, entry, in, 0);
+                    log.replayEntry(prevLogTerm, entry, entrySegment, 0);
                 }
             }
         };
-        long last = end;
-        if (replay(ofGroup, new byte[files.bytes()]) > needed * files.bytes() || end != last) {
+        long expectedEnd = durablePosition;
+        if (replay(groupListener, new byte[files.segmentBytes()]) > firstNeededSegment * files.segmentBytes()
+                || durablePosition != expectedEnd) {
             throw new StorageException(
                     files + " is damaged; start the node again, and it copies what is missing from the others");
         }
-        return log.takeEntries();
+        return log.takeReplayedEntries();
     }
 
     /**
@@ -196,14 +200,14 @@ public final class Journal {
      * @param limit the offset by which the batch must end
      * @param number the segment that the batch must belong to, or 0 for any segment
      */
-    private int find(byte[] bytes, int from, int limit, long number) {
+    private int findValidBatch(byte[] bytes, int from, int limit, long number) {
         int at = from;
         while (at <= limit - HEADER_BYTES) {
-            long position = position(bytes, at);
+            long position = readBatchPosition(bytes, at);
             if (position == 0 && (long) LONG.get(bytes, at + 16) == 0) {
                 // Skip the zeros: a position field that starts in this range would be 0, which is invalid.
-                at = Math.max(at + 9, behindZeros(bytes, at + 24, limit) - 15);
-            } else if (isOf(position, number, at) && isSound(bytes, at, limit)) {
+                at = Math.max(at + 9, skipZeros(bytes, at + 24, limit) - 15);
+            } else if (isExpectedPosition(position, number, at) && isValidBatch(bytes, at, limit)) {
                 return at;
             } else {
                 at++;
@@ -216,7 +220,7 @@ public final class Journal {
      * Skips whole blocks of zeros and returns the offset after them. Most of a segment may be unwritten, and startup
      * should not scan it byte by byte.
      */
-    private static int behindZeros(byte[] bytes, int from, int limit) {
+    private static int skipZeros(byte[] bytes, int from, int limit) {
         int at = from;
         while (at <= limit - ZEROS.length && Arrays.equals(bytes, at, at + ZEROS.length, ZEROS, 0, ZEROS.length)) {
             at += ZEROS.length;
@@ -224,50 +228,52 @@ public final class Journal {
         return at;
     }
 
-    private boolean isOf(long position, long number, int at) {
+    private boolean isExpectedPosition(long position, long number, int at) {
         return number > 0
-                ? position == number * files.bytes() + at
-                : position >> 48 == 0 && position > at && (position - at) % files.bytes() == 0;
+                ? position == number * files.segmentBytes() + at
+                : position >> 48 == 0 && position > at && (position - at) % files.segmentBytes() == 0;
     }
 
-    private static int length(byte[] bytes, int at) {
+    private static int readBatchLength(byte[] bytes, int at) {
         return (int) INT.get(bytes, at);
     }
 
-    private static long position(byte[] bytes, int at) {
+    private static long readBatchPosition(byte[] bytes, int at) {
         return (long) LONG.get(bytes, at + 8);
     }
 
-    private boolean isSound(byte[] bytes, int at, int limit) {
-        int length = length(bytes, at);
-        return length >= HEADER_BYTES && length <= limit - at && sum(bytes, at, length) == (int) INT.get(bytes, at + 4);
+    private boolean isValidBatch(byte[] bytes, int at, int limit) {
+        int length = readBatchLength(bytes, at);
+        return length >= HEADER_BYTES
+                && length <= limit - at
+                && computeChecksum(bytes, at, length) == (int) INT.get(bytes, at + 4);
     }
 
-    private int sum(byte[] bytes, int at, int length) {
-        byte[] first = new byte[12];
-        LONG.set(first, 0, salt);
-        INT.set(first, 8, length);
+    private int computeChecksum(byte[] bytes, int at, int length) {
+        byte[] prefix = new byte[12];
+        LONG.set(prefix, 0, salt);
+        INT.set(prefix, 8, length);
         crc.reset();
-        crc.update(first);
+        crc.update(prefix);
         crc.update(bytes, at + 8, length - 8);
         return (int) crc.getValue();
     }
 
-    private void decode(ByteBuffer in, Reader reader) {
+    private void decodeRecords(ByteBuffer in, ReplayListener listener) {
         while (in.hasRemaining()) {
             byte kind = in.get();
             int groupId = in.getInt();
             switch (kind) {
-                case PROMISE -> reader.promise(groupId, new HardState(in.getLong(), in.getInt()));
-                case START -> reader.start(groupId, new LogStart(in.getLong(), in.getLong()));
-                case FORGET -> reader.forget(groupId);
-                case NOOP, COMMAND, MEMBERS -> {
+                case RECORD_HARD_STATE -> listener.onHardState(groupId, new HardState(in.getLong(), in.getInt()));
+                case RECORD_LOG_START -> listener.onLogStart(groupId, new LogStart(in.getLong(), in.getLong()));
+                case RECORD_GROUP_RESET -> listener.onGroupReset(groupId);
+                case RECORD_NOOP, RECORD_COMMAND, RECORD_MEMBERS -> {
                     long prevLogTerm = in.getLong();
                     long index = in.getLong();
                     long term = in.getLong();
                     byte[] command = new byte[in.getInt()];
                     in.get(command);
-                    reader.entry(groupId, prevLogTerm, new Entry(index, term, kind(kind), command), segment);
+                    listener.onEntry(groupId, prevLogTerm, new Entry(index, term, toEntryKind(kind), command), segment);
                 }
                 default ->
                     throw new StorageException("the journal has a record of kind " + kind
@@ -282,22 +288,24 @@ public final class Journal {
      * Sets the task that appends the preamble of each segment: the records that must survive when earlier segments are
      * released.
      */
-    void head(Runnable task) {
-        head = task;
+    void setPreambleWriter(Runnable task) {
+        preambleWriter = task;
     }
 
-    void promise(int groupId, HardState hardState) {
-        record(PROMISE, groupId, 12).putLong(hardState.currentTerm()).putInt(hardState.votedFor());
+    void appendHardState(int groupId, HardState hardState) {
+        startRecord(RECORD_HARD_STATE, groupId, 12)
+                .putLong(hardState.currentTerm())
+                .putInt(hardState.votedFor());
     }
 
     /** Appends a log start record, which says that the group's log either contains this entry or restarts after it. */
-    void start(int groupId, LogStart start) {
-        record(START, groupId, 16).putLong(start.index()).putLong(start.term());
+    void appendLogStart(int groupId, LogStart start) {
+        startRecord(RECORD_LOG_START, groupId, 16).putLong(start.index()).putLong(start.term());
     }
 
     /** Appends a record that invalidates all earlier records of the group. */
-    void forget(int groupId) {
-        record(FORGET, groupId, 0);
+    void appendGroupReset(int groupId) {
+        startRecord(RECORD_GROUP_RESET, groupId, 0);
     }
 
     /**
@@ -306,9 +314,9 @@ public final class Journal {
      *
      * @return the number of the segment that contains the entry
      */
-    long entry(int groupId, long prevLogTerm, Entry entry) {
+    long appendEntry(int groupId, long prevLogTerm, Entry entry) {
         byte[] command = entry.command();
-        record(record(entry.kind()), groupId, 28 + command.length)
+        startRecord(toRecordType(entry.kind()), groupId, 28 + command.length)
                 .putLong(prevLogTerm)
                 .putLong(entry.index())
                 .putLong(entry.term())
@@ -317,23 +325,26 @@ public final class Journal {
         return segment;
     }
 
-    private static byte record(Entry.Kind kind) {
+    private static byte toRecordType(Entry.Kind kind) {
         return switch (kind) {
-            case NOOP -> NOOP;
-            case COMMAND -> COMMAND;
-            case MEMBERS -> MEMBERS;
+            case NOOP -> RECORD_NOOP;
+            case COMMAND -> RECORD_COMMAND;
+            case MEMBERS -> RECORD_MEMBERS;
         };
     }
 
-    private static Entry.Kind kind(byte record) {
-        return record == NOOP ? Entry.Kind.NOOP : record == COMMAND ? Entry.Kind.COMMAND : Entry.Kind.MEMBERS;
+    private static Entry.Kind toEntryKind(byte recordType) {
+        return recordType == RECORD_NOOP
+                ? Entry.Kind.NOOP
+                : recordType == RECORD_COMMAND ? Entry.Kind.COMMAND : Entry.Kind.MEMBERS;
     }
 
-    private ByteBuffer record(byte kind, int groupId, int contentBytes) {
+    private ByteBuffer startRecord(byte kind, int groupId, int contentBytes) {
         int bytes = 5 + contentBytes;
-        if (offset + batch.position() + bytes > files.bytes()) {
-            next();
-            Invariant.check(batch.position() + bytes <= files.bytes(), "a record fits in a segment", bytes, groupId);
+        if (offset + batch.position() + bytes > files.segmentBytes()) {
+            rollSegment();
+            Invariant.check(
+                    batch.position() + bytes <= files.segmentBytes(), "a record fits in a segment", bytes, groupId);
         }
         if (batch.remaining() < bytes) {
             ByteBuffer larger = ByteBuffer.allocate(Math.max(2 * batch.capacity(), batch.position() + bytes));
@@ -343,14 +354,14 @@ public final class Journal {
     }
 
     /** Writes the pending batch and starts a new segment for all further records. */
-    void next() {
-        write();
-        begin(segment + 1);
-        head.run();
+    void rollSegment() {
+        flush();
+        startSegment(segment + 1);
+        preambleWriter.run();
     }
 
     /** Writes the records appended since the last write as one batch, which is durable on return. */
-    void write() {
+    void flush() {
         if (batch.position() > HEADER_BYTES) {
             writeBatch();
             sealed = false;
@@ -361,8 +372,8 @@ public final class Journal {
      * Writes an empty batch to prove that the previous batch was durable. Without it, corruption of that batch would be
      * indistinguishable from a torn write.
      */
-    void seal() {
-        if (!sealed && offset + HEADER_BYTES <= files.bytes()) {
+    void sealLastBatch() {
+        if (!sealed && offset + HEADER_BYTES <= files.segmentBytes()) {
             writeBatch();
             sealed = true;
         }
@@ -370,66 +381,70 @@ public final class Journal {
 
     private void writeBatch() {
         int length = batch.position();
-        batch.putInt(0, length).putLong(8, position()).putLong(16, end).putLong(24, needed);
-        batch.putInt(4, sum(batch.array(), 0, length));
+        batch.putInt(0, length)
+                .putLong(8, writePosition())
+                .putLong(16, durablePosition)
+                .putLong(24, firstNeededSegment);
+        batch.putInt(4, computeChecksum(batch.array(), 0, length));
         files.write(segments.get(segment), offset, batch.array(), length);
         offset += length;
-        end = position();
-        free.addAll(released);
-        released.clear();
-        if (batch.capacity() > BUFFER_BYTES && length < batch.capacity() / 4) {
-            batch = ByteBuffer.allocate(BUFFER_BYTES);
+        durablePosition = writePosition();
+        freeFiles.addAll(releasedFiles);
+        releasedFiles.clear();
+        if (batch.capacity() > MAX_IDLE_BUFFER_BYTES && length < batch.capacity() / 4) {
+            batch = ByteBuffer.allocate(MAX_IDLE_BUFFER_BYTES);
         }
         batch.clear().position(HEADER_BYTES);
     }
 
-    private void begin(long number) {
-        Integer file = free.poll();
+    private void startSegment(long number) {
+        Integer file = freeFiles.poll();
         if (file == null) {
-            file = makeFile();
+            file = allocateFile();
         }
         segments.put(number, file);
         segment = number;
         offset = 0;
-        prepareIfNone();
+        preallocateIfNeeded();
     }
 
-    private int makeFile() {
-        BackgroundTask<Integer> made = spare;
-        spare = null;
-        if (made != null) {
+    private int allocateFile() {
+        BackgroundTask<Integer> pending = preallocation;
+        preallocation = null;
+        if (pending != null) {
             try {
-                return made.await();
+                return pending.runOrAwait();
             } catch (StorageException e) {
                 // Preallocation failed. Retry below, because space may have been freed since.
             }
         }
-        return files.add();
+        return files.addFile();
     }
 
-    private void prepareIfNone() {
-        if (free.isEmpty() && files.hasRoom()) { // If space is low, rely on a checkpoint to release a file in time.
-            spare = spare == null ? new BackgroundTask<>(files::add) : spare;
-            worker.execute(spare);
+    private void preallocateIfNeeded() {
+        if (freeFiles.isEmpty()
+                && files.hasAmpleDiskSpace()) { // If space is low, rely on a checkpoint to release a file in time.
+            preallocation = preallocation == null ? new BackgroundTask<>(files::addFile) : preallocation;
+            worker.execute(preallocation);
         }
     }
 
-    private long position() {
-        return segment * files.bytes() + offset;
+    private long writePosition() {
+        return segment * files.segmentBytes() + offset;
     }
 
     /** Returns the position up to which the write-ahead log is durable. */
-    long end() {
-        return end;
+    long durablePosition() {
+        return durablePosition;
     }
 
     /** Returns the number of the segment to which records are being appended. */
-    long segment() {
+    long currentSegment() {
         return segment;
     }
 
     /** Returns the number of segments in use, including those retained only for lagging followers. */
-    int size() {
+    int segmentCount() {
         return segments.size();
     }
 
@@ -437,21 +452,21 @@ public final class Journal {
      * Releases old segments for reuse, given that all entries before segment {@code firstNeeded} are durable in the
      * state machine tables.
      */
-    void release(long firstNeeded) {
-        needed = Math.max(needed, firstNeeded);
-        if (segments.firstKey() < needed - KEPT_SEGMENTS) {
-            head.run(); // The preamble may have changed since the current segment was started.
+    void releaseSegmentsBefore(long firstNeeded) {
+        firstNeededSegment = Math.max(firstNeededSegment, firstNeeded);
+        if (segments.firstKey() < firstNeededSegment - RETAINED_SEGMENTS) {
+            preambleWriter.run(); // The preamble may have changed since the current segment was started.
         }
-        while (segments.firstKey() < needed - KEPT_SEGMENTS) {
-            released.add(segments.pollFirstEntry().getValue());
+        while (segments.firstKey() < firstNeededSegment - RETAINED_SEGMENTS) {
+            releasedFiles.add(segments.pollFirstEntry().getValue());
         }
-        while (free.size() > 1 && free.remove(files.count() - 1)) {
-            files.drop();
+        while (freeFiles.size() > 1 && freeFiles.remove(files.fileCount() - 1)) {
+            files.deleteLastFile();
         }
     }
 
     /** Returns the disk space that the segment files occupy, in bytes. */
-    long bytes() {
-        return (long) files.count() * files.bytes();
+    long diskUsageBytes() {
+        return (long) files.fileCount() * files.segmentBytes();
     }
 }

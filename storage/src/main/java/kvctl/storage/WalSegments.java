@@ -5,12 +5,12 @@ package kvctl.storage;
  * only file content and no metadata, which makes it the fastest kind of durable write. Error messages identify the
  * files by {@link #toString}.
  */
-interface Segments extends AutoCloseable {
+interface WalSegments extends AutoCloseable {
     /** Returns the size of each segment file in bytes. */
-    int bytes();
+    int segmentBytes();
 
     /** Returns the number of segment files. The files are numbered from 0. */
-    int count();
+    int fileCount();
 
     /**
      * Reads the content of a segment file.
@@ -28,7 +28,7 @@ interface Segments extends AutoCloseable {
     void write(int file, int offset, byte[] bytes, int length);
 
     /** Returns true if there is ample disk space for more segment files. */
-    boolean hasRoom();
+    boolean hasAmpleDiskSpace();
 
     /**
      * Creates another segment file, which is durable on return. Any thread may call this while the other files are in
@@ -36,13 +36,13 @@ interface Segments extends AutoCloseable {
      *
      * @return the number of the new file
      */
-    int add();
+    int addFile();
 
     /** Deletes the segment file with the highest number. */
-    void drop();
+    void deleteLastFile();
 
     /** Deletes all segment files permanently. */
-    void clear();
+    void deleteAllFiles();
 
     @Override
     void close();
